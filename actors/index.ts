@@ -70,6 +70,7 @@ export {
   checkMethod,
   failureOfStopped,
   failureOfUnfit,
+  isInternalKind,
   readTurnOutput,
 } from './durable/turn-output.ts';
 export type {

@@ -405,13 +405,28 @@ export { afterReasoning, codeBlocksIn, withoutCodeBlocks } from './text/model-re
 export { nearest } from './text/nearest.ts';
 export { escapeLoneSurrogates, printable } from './text/printable.ts';
 export { characterAt, pointerTo, positionAt } from './text/text-position.ts';
+export { activeTrace } from './tracing/active-trace.ts';
+export { type IdSource, idSourceOf } from './tracing/id-source.ts';
 export type { TraceContext } from './tracing/trace-context.ts';
 export {
+  causedBy,
+  isSampledByCaller,
+  isTraceHeaders,
+  outgoingHeaders,
   readTraceHeaders,
   type TraceHeaders,
-  traceHeadersOf,
   traceparentFields,
 } from './tracing/trace-headers.ts';
+export {
+  correlationIdFor,
+  inTraceOfCaller,
+  isInTrace,
+  logIdsOf,
+  type TracedWork,
+  traceIdOf,
+  traceKeyOf,
+} from './tracing/trace-ids.ts';
+export { withCallerTrace } from './tracing/with-caller-trace.ts';
 export { type Checked, checker, closed, fits, type Mismatch, preview } from './validation/check.ts';
 export {
   assertKnownOptions,

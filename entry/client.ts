@@ -12,7 +12,7 @@ import {
 } from '../api/client/connection.ts';
 import { refuseUnknown, requestBody, SkeinHttpError } from '../api/client/http-error.ts';
 import { Patience } from '../api/client/patience.ts';
-import { keyHeader, queryOf } from '../api/client/request-parts.ts';
+import { keyHeader, queryOf, traceHeaders } from '../api/client/request-parts.ts';
 import { type RunStreamOptions, runStream, type StreamToken } from '../api/client/run-stream.ts';
 import type {
   ActorDetailView,
@@ -44,6 +44,7 @@ import type { TenantView } from '../api/http/tenants.ts';
 import type { SpanView, StretchView, TraceView } from '../api/http/traces.ts';
 import type { WebhookView } from '../api/http/triggers.ts';
 import type { TenantUsage } from '../api/http/usage.ts';
+import type { TracePartView, WholeTraceView } from '../api/http/whole-trace.ts';
 import type { StreamEvent } from '../contracts/runs/run-stream.ts';
 import { withoutAbandoned } from '../contracts/runs/stream-reading.ts';
 import type { DeploymentResult, DeploymentVersion } from '../contracts/tenants/deployment.ts';
@@ -87,8 +88,10 @@ export type {
   StretchView,
   TenantHealthView,
   TenantUsage,
+  TracePartView,
   TraceView,
   WebhookView,
+  WholeTraceView,
 };
 export { SkeinHttpError, withoutAbandoned };
 
@@ -595,6 +598,11 @@ export class SkeinClient {
     return this.#request(`/v1/runs/${encodeURIComponent(id)}/trace`);
   }
 
+  /** Returns the runs, actor turns and failed requests of a trace, by its ID or the correlation ID of any of them. */
+  wholeTrace(id: string): Promise<WholeTraceView> {
+    return this.#request(`/v1/traces/${encodeURIComponent(id)}`);
+  }
+
   /** Returns the calls of a step with their inputs, outputs and effects. */
   async calls(id: string, step: string): Promise<readonly CallView[]> {
     const path = `/v1/runs/${encodeURIComponent(id)}/calls?step=${encodeURIComponent(step)}`;
@@ -991,7 +999,8 @@ export class SkeinClient {
   ): Promise<Response> {
     const isRepeatable = body === undefined || 'idempotency-key' in headers;
     const text = body && requestBody(body);
-    return this.#connection.send({ path, body: text, headers, signal, isRepeatable });
+    const traced = { ...(body && traceHeaders()), ...headers };
+    return this.#connection.send({ path, body: text, headers: traced, signal, isRepeatable });
   }
 }
 

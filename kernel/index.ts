@@ -18,6 +18,7 @@ export { ActorSystem, type SystemEnd } from './actor-system.ts';
 export { type AskResult, answered, notDelivered, unknown } from './ask.ts';
 export { type BusyActor, busyActors } from './busy-actors.ts';
 export type { ActorModule } from './children.ts';
+export { correlated } from './correlated-log.ts';
 export type { SystemCounts } from './counters.ts';
 export type { DeadLetter } from './dead-letters.ts';
 export { describeDeadlock, findDeadlocks } from './deadlocks.ts';

@@ -87,9 +87,15 @@ export function recordPause(
   why: string,
   startMs: number,
   endMs: number,
+  attributes?: PastSpan['attributes'],
 ): void {
   if (!parent || endMs - startMs < SHORT_MS) return;
-  recordSpan(parent, { name: 'wait', startMs, endMs, attributes: { 'skein.wait': why } });
+  recordSpan(parent, {
+    name: 'wait',
+    startMs,
+    endMs,
+    attributes: { 'skein.wait': why, ...attributes },
+  });
 }
 
 export function recordWait(envelope: Envelope, parent: TraceContext, endMs: number): void {

@@ -115,7 +115,14 @@ export {
   type StorageUsage,
   storageLevelOf,
 } from './history/storage-usage.ts';
-export { StoredTraces, spansIn, TRACE_ENDED, traceIn } from './history/stored-traces.ts';
+export {
+  exportedUntil,
+  StoredTraces,
+  spansIn,
+  TRACE_ENDED,
+  TRACE_PROGRESSED,
+  traceIn,
+} from './history/stored-traces.ts';
 export { ValueMover } from './history/value-mover.ts';
 export type { RecordedStep, RecordedWorkflow } from './history/workflow-recording.ts';
 export { CallLimiter, type CallLimiterParts } from './limits/call-limiter.ts';

@@ -90,7 +90,6 @@ export { workOf } from './observability/cluster-work.ts';
 export { distinctAlerts } from './observability/distinct-alerts.ts';
 export type { NodeActivity } from './observability/node-activity.ts';
 export { INGESTION_SKILLS } from './observability/node-indicators.ts';
-export { deduplicateSpans } from './observability/node-traces.ts';
 export type { HotKey } from './observability/node-work.ts';
 export { addOutcomes } from './observability/recent-outcomes.ts';
 export { DISPATCH_SECONDS } from './observability/run-metrics.ts';
@@ -102,6 +101,8 @@ export {
   type RunBacklog,
   type WorkReport,
 } from './observability/work-report.ts';
+export { deduplicateSpans, SpanRecordSchema } from './observability/node-traces.ts';
+export type { WholeTrace } from './observability/whole-trace.ts';
 export type { AuditEvent } from './policy/audit-operator.ts';
 export { auditTo } from './policy/audit-operator.ts';
 export {

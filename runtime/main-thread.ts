@@ -9,7 +9,7 @@ import {
   ThreadGroup,
   treeOf,
 } from '../supervisor/index.ts';
-import { type SpanRecord, SpanStore } from '../telemetry/index.ts';
+import { type SpanRecord, SpanStore, TurnSpans } from '../telemetry/index.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NodePorts } from './node-ports.ts';
 import { threadsLinked } from './node-threads.ts';
@@ -49,10 +49,11 @@ export function startMainThread(
   const node = secret.key.id;
   const firstEpoch = firstEpochOf(secret.life);
   const spans = new SpanStore();
+  const ofTurns = new TurnSpans();
   const measure = metrics && measureSpans(metrics.meter);
   const dispatches = new RecentOutcomes();
   const onSpans = (batch: readonly SpanRecord[]): void => {
-    spans.add(batch);
+    spans.add(ofTurns.divert(batch));
     measure?.(batch);
     countDispatches(dispatches, batch, ports.clock.monotonicMs());
   };
@@ -97,7 +98,13 @@ export function startMainThread(
     dispatches,
     secrets,
     tenantSecrets,
-    spans: { flush, of: (id) => spans.trace(id), take: (id) => spans.take(id) },
+    spans: {
+      flush,
+      of: (id) => spans.trace(id),
+      take: (id) => spans.take(id),
+      add: (more) => spans.add(more),
+      takeTurn: (id) => ofTurns.take(id),
+    },
     linked: () => threadsLinked(system, names),
     close: async () => {
       await group.close();

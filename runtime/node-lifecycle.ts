@@ -116,9 +116,10 @@ export class NodeLifecycle {
     await parts.upgrade.close();
     await parts.config.close();
     rules.close();
-    await parts.traces.settle();
-    await this.#endExport();
+    await parts.traces.close();
     await parts.virtual?.close();
+    await parts.tracing.turns.settle();
+    await this.#endExport();
     rules.flushAudit();
     await parts.names.close();
     await halts.close();
@@ -192,6 +193,7 @@ export class NodeLifecycle {
     if (!virtual.ok) return virtual;
     parts.virtual = virtual.value;
     parts.work.observe(virtual.value.actors);
+    virtual.value.actors.observeTurns(parts.tracing.turns.addTurn);
     parts.admission.onDrain(() => virtual.value.actors.yieldAll());
     return virtual;
   }
@@ -293,6 +295,8 @@ export class NodeLifecycle {
     const { options, ports, opened, main } = this.#parts.base;
     this.#endExport = await startExport(opened.otlp, main.system.node, {
       exportsAudit: options.exportAudit,
+      spans: options.exportSpans,
+      turns: this.#parts.tracing.queue,
       dataDir: options.dataDir,
       journal: opened.stores.journal,
       keyValue: opened.stores.keyValue,

@@ -99,6 +99,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
   publicUrl: true,
   legacy: true,
   exportAudit: true,
+  exportSpans: true,
   virtual: knownOptions<Nested<'virtual'>>({
     claimRetryMs: true,
     patienceMs: true,
@@ -183,6 +184,7 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   step: true,
   tenant: true,
   trace: true,
+  traceId: true,
   untilMs: true,
   withinMs: true,
   marksMidway: true,

@@ -288,6 +288,11 @@ export interface NodeOptions {
   readonly alertBacklogMs?: number | undefined;
   /** Sends the audit log to the OTLP endpoint for logs. Default false. */
   readonly exportAudit?: boolean | undefined;
+  /**
+   * The spans that are exported. `all` adds the runtime's own, and `legacy` also keeps names such as `run` and
+   * `attempt 1`. Default `application`.
+   */
+  readonly exportSpans?: 'application' | 'all' | 'legacy' | undefined;
   /** Lease and storage settings of virtual actors. */
   readonly virtual?: VirtualSettings;
   /** Called after each startup phase. */

@@ -33,14 +33,11 @@ import {
   RunIndex,
   type RunTable,
   type ScheduledRuns,
-  StoredTraces,
-  spansIn,
-  traceIn,
+  type StoredTraces,
   ValueMover,
   type WorkflowParts,
 } from '../runs/index.ts';
 import { Contents } from '../store/index.ts';
-import type { SpanRecord } from '../telemetry/index.ts';
 import { OWN_OPERATOR } from '../transport/index.ts';
 import { NodeCluster } from './cluster/node-cluster.ts';
 import { openNodeNames } from './cluster/node-names.ts';
@@ -64,7 +61,7 @@ import { joinGuardReader } from './features/standalone-hooks.ts';
 import { type NodeEndpoints, publicUrlOf } from './node-endpoints.ts';
 import { NodeHealth } from './node-health.ts';
 import { poolCounts } from './observability/node-activity.ts';
-import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
+import { type NodeTracing, openTracing } from './observability/node-tracing.ts';
 import { NodeWork } from './observability/node-work.ts';
 import { countRuns } from './observability/run-metrics.ts';
 import { ruleSourcesOf } from './policy/access-rules.ts';
@@ -119,7 +116,7 @@ export class NodeParts {
   /** The runs that this node is responsible for, and the journal through which it reads and writes them. */
   readonly index: RunTable;
   readonly journal: Journal;
-  readonly trace: Trace;
+  readonly tracing: NodeTracing;
   readonly traces: StoredTraces;
   readonly flow: FlowControl;
   readonly triggers: NodeTriggers;
@@ -230,16 +227,14 @@ export class NodeParts {
     this.index = this.partitioned?.catalog ?? this.localIndex;
     this.journal = history?.journal ?? journal;
     this.#contents = history?.contents ?? new Contents(journal, clock);
-    const kept = (id: string) => this.#storedSpans(id);
-    const { trace, collect } = startTraces({ system, members, live: base.main.spans, kept });
-    this.trace = trace;
-    this.traces = new StoredTraces({
-      journal,
-      timers,
-      log: system.log,
-      collect,
-      share: history && ((run, spans) => void history.addSpans(run, spans)),
+    this.tracing = openTracing(base, {
+      members,
+      journal: this.journal,
+      index: this.index,
+      shared: history,
+      searchRuns: (filter) => node.query({ kind: 'runs', ...filter }),
     });
+    this.traces = this.tracing.runs;
     const { deployments, upkeep } = openDeployments(base, this.services, {
       actors: () => this.actors,
       stopping: this.stopping.signal,
@@ -396,16 +391,6 @@ export class NodeParts {
   #fileOf(name: string): string | undefined {
     const { dataDir } = this.base.options;
     return dataDir === 'memory' ? undefined : join(dataDir, name);
-  }
-
-  /** Returns the spans of a trace that this node's journal and partitions have. */
-  async #storedSpans(id: string): Promise<readonly SpanRecord[]> {
-    await this.traces.written(id);
-    const own = await traceIn(this.journal, this.index, id, this.base.ports.clock.wallMs());
-    const found = this.partitioned && (await this.index.find(id));
-    const run = found?.ok ? found.value?.runId : undefined;
-    const shared = run ? await this.partitioned?.history.spansOf(run) : undefined;
-    return shared ? deduplicateSpans([...own, ...spansIn(shared)]) : own;
   }
 
   /** Answers a query from this node's own data. */

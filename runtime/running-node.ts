@@ -73,6 +73,7 @@ export class RunningNode implements SkeinNode {
   readonly #executeWhenAdmitted: ReturnType<typeof withQuotaWaits>;
   readonly halts: SkeinNode['halts'];
   readonly trace: SkeinNode['trace'];
+  readonly tracing: SkeinNode['tracing'];
   readonly runs: SkeinNode['runs'];
   readonly faults: SkeinNode['faults'];
   readonly deployments: SkeinNode['deployments'];
@@ -132,7 +133,11 @@ export class RunningNode implements SkeinNode {
     this.approvals = parts.approvals;
     this.names = parts.names;
     this.halts = parts.services.halts;
-    this.trace = parts.trace;
+    this.trace = parts.tracing.trace;
+    this.tracing = {
+      whole: parts.tracing.whole,
+      addRequests: (spans) => parts.tracing.turns.addRequests(spans),
+    };
     const readStream = parts.clusterRuns?.readStream ?? parts.runs.streams.read;
     const isClosing = (): boolean => this.#closing !== undefined;
     this.runs = Object.assign(parts.control, runStreams(readStream, main.system, isClosing));
@@ -269,8 +274,8 @@ export class RunningNode implements SkeinNode {
     return this.#parts.actors;
   }
 
-  readonly askExposed: SkeinNode['askExposed'] = (message) =>
-    this.actors.askAs({ isApi: true }, message);
+  readonly askExposed: SkeinNode['askExposed'] = (message, correlationId) =>
+    this.actors.askAs({ isApi: true, correlationId }, message);
 
   readonly execute: SkeinNode['execute'] = (
     request,

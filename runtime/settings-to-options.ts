@@ -41,6 +41,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     publicUrl: settings.publicUrl,
     legacy: settings.legacy,
     exportAudit: settings.exportAudit,
+    exportSpans: settings.exportSpans,
     store: settings.store,
     storeMiB: settings.streamStorageMiB?.blobs,
     signersFile: settings.signers,

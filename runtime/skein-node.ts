@@ -1,6 +1,7 @@
 /** The public interface of a node. */
 
 import type {
+  ActorMessage,
   CallContract,
   HostsStatus,
   ProfileRequest,
@@ -10,6 +11,8 @@ import type {
 import type { ActorNames, VirtualActors } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
+  CorrelationId,
+  Json,
   NodeId,
   RemovalOptions,
   ResourceLimits,
@@ -51,6 +54,7 @@ import type { ClusterNodes } from './members/cluster-nodes.ts';
 import type { ClusterWork } from './observability/cluster-work.ts';
 import type { NodeActivity } from './observability/node-activity.ts';
 import type { Trace } from './observability/node-traces.ts';
+import type { NodeTracing } from './observability/node-tracing.ts';
 import type { PolicyStatus } from './policy/node-policy.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
@@ -129,7 +133,10 @@ export interface SkeinNode {
   /** Registers trusted durable actors, and calls both them and the sandboxed ones of skill packages. */
   readonly actors: Pick<NodeActors, 'ask' | 'active' | 'live' | 'actor' | 'register'>;
   /** @internal Calls an actor for the HTTP API or the CLI, if its type exposes the method. */
-  readonly askExposed: NodeActors['ask'];
+  readonly askExposed: (
+    message: ActorMessage,
+    correlationId?: CorrelationId,
+  ) => Promise<Result<Json>>;
   /** @internal Lists and inspects the cluster's actors as a tenant sees them. */
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;
   /** @internal */
@@ -301,6 +308,8 @@ export interface SkeinNode {
    * answers within two seconds.
    */
   readonly trace: Trace;
+  /** @internal Finds everything in a trace, and takes the spans of a gateway's requests. */
+  readonly tracing: Pick<NodeTracing, 'whole'> & Pick<NodeTracing['turns'], 'addRequests'>;
   /**
    * Copies the data directory into a new folder while the node runs. The streams of an external NATS
    * are not copied: use `skein backup` for those. Fails with FILE_UNWRITABLE.

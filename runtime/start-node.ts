@@ -84,6 +84,13 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
       found: JSON.stringify(legacy),
       expected: 'a list with sorted-keys, undated-recall or both',
     });
+  const spans = settingOf('exportSpans').kind;
+  if (options.exportSpans !== undefined && !spans.read(options.exportSpans))
+    return failure('ARGUMENT_INVALID', {
+      argument: 'exportSpans',
+      found: JSON.stringify(options.exportSpans),
+      expected: spans.takes,
+    });
   const { storeMiB = 1 } = options;
   if (!Number.isSafeInteger(storeMiB) || storeMiB < 1)
     return failure('ARGUMENT_INVALID', {

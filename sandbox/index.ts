@@ -13,6 +13,7 @@ export type {
   MemoryOwner,
 } from './capabilities/backends.ts';
 export { CALL_NAMES, CALLS, type CapabilityName, WAIT } from './capabilities/call-table.ts';
+export { tracingOfCall } from './capabilities/capability.ts';
 export {
   actionOf,
   askedGrants,

@@ -1,7 +1,7 @@
 /** Logs, metrics and traces, with their storage and export. */
 
-export { CALLER_TRACE, inCallerTrace, isSampledByCaller } from './caller-trace.ts';
 export { eraseLogLines } from './erase-lines.ts';
+export { exportedSpans, isSampled, type SpanExport } from './exported-spans.ts';
 export { counterOf, gaugeOf, histogramOf } from './instruments.ts';
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { LOG_FOLDER, type LogCursor, linesAfter, removeLogsBefore } from './log-files.ts';
@@ -20,8 +20,19 @@ export { BUCKET_SECONDS, METRICS } from './metric-table.ts';
 export { type Metrics, type MetricsOptions, startMetrics } from './metrics.ts';
 export { metricPush, type Sender, startLogSender, startSpanSender } from './otlp.ts';
 export { type ExportConfig, exportConfigFrom, ignoredSettings } from './otlp-config.ts';
+export {
+  CALLER_TRACE,
+  callerOf,
+  exportedTraceIdOf,
+  HTTP_ROUTE,
+  LINK,
+  OF_TURN,
+  partKindOf,
+} from './span-attributes.ts';
+export { readSpanFiles, SPAN_FOLDER, spanFiles } from './span-files.ts';
 export type { SpanRecord } from './span-record.ts';
 export { SpanStore } from './span-store.ts';
+export { partsOfTrace, type TracePart } from './trace-parts.ts';
 export {
   childrenIn,
   criticalPath,
@@ -36,3 +47,4 @@ export {
   withGaps,
 } from './trace-summary.ts';
 export { NO_TRACING, startTracing, type Tracing, type TracingOptions } from './tracing.ts';
+export { TurnSpans } from './turn-spans.ts';

@@ -23,6 +23,12 @@ export const LogLineSchema = Type.Object(
         description: 'The request that the line belongs to.',
       }),
     ),
+    traceId: Type.Optional(
+      Type.String({
+        pattern: '^[0-9a-f]{32}$',
+        description: 'The ID of the trace, if it differs from the correlation ID.',
+      }),
+    ),
     actor: Type.Optional(Type.String({ pattern: '^skein://' })),
     skill: Type.Optional(Type.String()),
   },

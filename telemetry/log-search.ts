@@ -7,7 +7,7 @@ import type { LogLine } from './log-line.ts';
 
 /** Selects log lines. A line must match every field that is set. */
 export interface LogFilter {
-  /** The line must mention one of these run IDs, correlation IDs or actors. */
+  /** The line must mention one of these run IDs, correlation IDs, actors or keys of traces. */
   readonly of?: readonly string[];
   readonly skill?: string;
   /** The ID of the node that wrote the line. */
@@ -50,7 +50,7 @@ export async function readLogs(folder: string, filter: LogFilter): Promise<reado
   for (const name of cursors ? files : files.toReversed()) {
     if (found.length >= limit) break;
     for await (const text of textsIn(join(folder, name))) {
-      if (of.length > 0 && !of.some((each) => text.includes(each))) continue;
+      if (of.length > 0 && !of.some((each) => mentions(text, each))) continue;
       const line = parsed(text);
       if (!line || !matches(line)) continue;
       found.push(line);
@@ -60,6 +60,10 @@ export async function readLogs(folder: string, filter: LogFilter): Promise<reado
   }
   return pageOfLines(found, filter);
 }
+
+/** The trace ID of a line can be the correlation ID of another run, whose lines it must not join. */
+const mentions = (text: string, id: string): boolean =>
+  text.includes(id) && text.replace(`"traceId":"${id}"`, '').includes(id);
 
 function startOf(node: string | undefined, { cursors, sinceMs = 0 }: LogFilter): number {
   const cursor = node === undefined ? undefined : cursors?.[node];

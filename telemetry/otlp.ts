@@ -1,9 +1,17 @@
 /** Converts Skein's stored spans and log lines to OpenTelemetry's data model and sends them. */
+
 import { hostname } from 'node:os';
-import { type HrTime, SpanKind, SpanStatusCode, TraceFlags } from '@opentelemetry/api';
+import {
+  type HrTime,
+  type SpanContext,
+  SpanKind,
+  SpanStatusCode,
+  TraceFlags,
+} from '@opentelemetry/api';
 import type { Resource } from '@opentelemetry/resources';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace';
-import { type Log, type NodeId, reasonOf } from '../contracts/index.ts';
+import { type Log, type NodeId, reasonOf, traceparentFields } from '../contracts/index.ts';
+import { FETCH } from './exported-spans.ts';
 import type { LogLine } from './log-line.ts';
 import type { MetricPush } from './metrics.ts';
 import {
@@ -17,6 +25,7 @@ import {
   type PartialSuccess,
   spanExporters,
 } from './otel-sdk.ts';
+import { HTTP_ROUTE, LINK } from './span-attributes.ts';
 import type { SpanRecord } from './span-record.ts';
 import { HOST_CALL } from './trace-summary.ts';
 
@@ -151,7 +160,16 @@ export async function startSpanSender(node: NodeId, version: string): Promise<Se
 export async function startLogSender(node: NodeId, version: string): Promise<Sender<LogLine>> {
   const resource = await resourceOf(node, version);
   return createSender(await logExporters(), (line) => {
-    const { level, time, message, node: _, correlationId: traceId, ...fields } = line;
+    const {
+      level,
+      time,
+      message,
+      node: _,
+      correlationId,
+      traceId = correlationId,
+      ...fields
+    } = line;
+    const own = traceId === correlationId ? {} : { correlationId };
     const atMs = hrTime(Date.parse(time));
     return {
       hrTime: atMs,
@@ -163,7 +181,7 @@ export async function startLogSender(node: NodeId, version: string): Promise<Sen
       ...(traceId
         ? { spanContext: { traceId, spanId: NO_SPAN, traceFlags: TraceFlags.SAMPLED } }
         : {}),
-      attributes: JSON.parse(JSON.stringify(fields)),
+      attributes: JSON.parse(JSON.stringify({ ...own, ...fields })),
       resource,
       instrumentationScope: SCOPE,
       droppedAttributesCount: 0,
@@ -182,12 +200,27 @@ const hrTime = (ms: number): HrTime => {
 
 const SCOPE = { name: 'skein' };
 
+/** https://opentelemetry.io/docs/specs/semconv/messaging/messaging-spans/#span-kind */
+function spanKindOf({ name, attributes }: SpanRecord): SpanKind {
+  const trigger = attributes['skein.trigger'];
+  if (HTTP_ROUTE in attributes || trigger === 'call') return SpanKind.SERVER;
+  if (trigger !== undefined) return SpanKind.CONSUMER;
+  const isRequest = name.startsWith(`${HOST_CALL}http`) || name.startsWith(FETCH);
+  return isRequest ? SpanKind.CLIENT : SpanKind.INTERNAL;
+}
+
+function contextIn(traceparent: string): SpanContext {
+  const { traceId, spanId } = traceparentFields(traceparent);
+  return { traceId, spanId, traceFlags: TraceFlags.SAMPLED };
+}
+
 function readable(span: SpanRecord, resource: Resource): ReadableSpan {
   const { traceId, spanId, parentSpanId, name, startMs, endMs, error, attributes, thread } = span;
   const context = { traceId, traceFlags: TraceFlags.SAMPLED };
+  const { [LINK]: link, ...own } = attributes;
   return {
     name,
-    kind: name.startsWith(`${HOST_CALL}http`) ? SpanKind.CLIENT : SpanKind.INTERNAL,
+    kind: spanKindOf(span),
     spanContext: () => ({ ...context, spanId }),
     ...(parentSpanId === null ? {} : { parentSpanContext: { ...context, spanId: parentSpanId } }),
     startTime: hrTime(startMs),
@@ -197,8 +230,8 @@ function readable(span: SpanRecord, resource: Resource): ReadableSpan {
       error === null
         ? { code: SpanStatusCode.UNSET }
         : { code: SpanStatusCode.ERROR, message: error },
-    attributes: { ...attributes, 'skein.thread': thread },
-    links: [],
+    attributes: { ...own, 'skein.thread': thread },
+    links: typeof link === 'string' ? [{ context: contextIn(link) }] : [],
     events: [],
     ended: true,
     resource,

@@ -2,8 +2,11 @@
  * Summarizes a trace for display: the steps of the run with their attempts, waits, host calls and
  * errors, and its critical path. Actor messages are left out. All functions are pure.
  */
+
 import { LIMITS } from '../contracts/index.ts';
+import { LINK, partKindOf } from './span-attributes.ts';
 import type { SpanRecord } from './span-record.ts';
+import { partNameOf } from './trace-parts.ts';
 
 /** The prefix of the names of host call spans. */
 export const HOST_CALL = 'host call ';
@@ -54,8 +57,8 @@ export function withGaps(spans: readonly SpanRecord[]): readonly SpanRecord[] {
   const [name = '', attribute = ''] = why;
   for (const span of spans) {
     const { parentSpanId: spanId, startMs, endMs, thread } = span;
-    // The parent of a forwarded run is on the peer cluster that requested it.
-    if (spanId === null || known.has(spanId) || span.name === 'run') continue;
+    // The parent of a forwarded run is on the peer cluster that requested it, and that of a turn may be anywhere.
+    if (spanId === null || known.has(spanId) || partKindOf(span)) continue;
     const gap = gaps.get(spanId);
     const under = attempts.findLast((each) => each.startMs <= startMs && startMs <= each.endMs);
     gaps.set(spanId, {
@@ -115,7 +118,11 @@ function rowsOf(span: SpanRecord, children: Children): readonly SummaryRow[] {
 }
 
 /** Returns the display label of a span, or undefined for internal spans and the run itself. */
-export function labelOf({ name, attributes }: SpanRecord): string | undefined {
+export function labelOf(span: SpanRecord): string | undefined {
+  const { name, attributes } = span;
+  if (partKindOf(span) === 'turn') return `turn ${partNameOf(span)}`;
+  if (partKindOf(span) === 'request') return `request ${name}`;
+  if (LINK in attributes) return `received the ${name}`;
   const { 'skein.wait': reason, 'skein.detail': detail, 'skein.skill': skill } = attributes;
   if (reason !== undefined) return `waited ${reason}`;
   if (name.startsWith('step ')) {
@@ -276,6 +283,7 @@ function activityOf({ name, attributes }: SpanRecord): Activity {
     return ['calling', `calling ${String(detail).split(' ', 1)}`];
   if (name.startsWith(HOST_CALL)) return ['calling', `calling ${name.slice(HOST_CALL.length)}`];
   if (/^(sandbox|plain) call /.test(name)) return ['computing', 'running in the sandbox'];
+  if (attributes['skein.trigger']) return ['computing', 'in a turn of an actor'];
   if (attributes['skein.worker']) return ['computing', `on worker ${attributes['skein.worker']}`];
   return ['overhead', 'Skein overhead'];
 }

@@ -4,14 +4,13 @@
  */
 import { TraceFlags, trace } from '@opentelemetry/api';
 import {
-  type IdGenerator,
   type ReadableSpan,
   type Sampler,
   SamplingDecision,
   type SpanProcessor,
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
-import type { Clock, Random, Timers } from '../contracts/index.ts';
+import { type Clock, idSourceOf, type Random, type Timers } from '../contracts/index.ts';
 import { recordOf, type SpanRecord } from './span-record.ts';
 import { HOST_CALL } from './trace-summary.ts';
 
@@ -92,20 +91,6 @@ const { RECORD, RECORD_AND_SAMPLED } = SamplingDecision;
 /** Tracing that records nothing. */
 export const NO_TRACING: Tracing = { flush: () => undefined, stop: () => undefined };
 
-/** Random bytes are fetched in blocks, because each call costs more than the bytes do. */
-const POOL_BYTES = 4_096;
-
-const hexIds = (random: Random): IdGenerator => {
-  let pool = Buffer.alloc(0);
-  let at = 0;
-  const hex = (bytes: number): string => {
-    if (at + bytes > pool.length) [pool, at] = [Buffer.from(random.bytes(POOL_BYTES)), 0];
-    at += bytes;
-    return pool.toString('hex', at - bytes, at);
-  };
-  return { generateTraceId: () => hex(16), generateSpanId: () => hex(8) };
-};
-
 /**
  * Runs per second in which every actor message is traced. Tracing a message costs more than sending
  * it.
@@ -138,7 +123,7 @@ export function startTracing(options: TracingOptions): Tracing {
   if (process.env.OTEL_SDK_DISABLED?.toLowerCase() === 'true') return NO_TRACING;
   const batcher = new Batcher(options);
   const provider = new TracerProvider({
-    idGenerator: hexIds(options.random),
+    idGenerator: idSourceOf(options.random),
     sampler: rateLimitedSampler(options.clock),
     spanProcessors: [batcher],
   });

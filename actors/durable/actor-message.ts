@@ -38,7 +38,7 @@ export interface ActorMessage {
    * remembers each key for 24 hours, and its last 256 keys for longer.
    */
   readonly idempotencyKey?: string;
-  /** The W3C Trace Context that the turn's outbound requests carry. */
+  /** The W3C Trace Context of the caller, whose trace the turn continues. */
   readonly callerTrace?: TraceHeaders;
 }
 

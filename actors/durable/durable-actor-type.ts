@@ -44,6 +44,7 @@ export interface DurableActorMessage {
   readonly type: string;
   readonly payload?: Json | undefined;
   readonly idempotencyKey?: string;
+  /** Release 454d930a sends and reads the caller's trace only here. */
   readonly callerTrace?: TraceHeaders;
   /** The address of the actor whose turn waits for the reply. Earlier releases do not send it. */
   readonly from?: string;
@@ -108,7 +109,7 @@ export function durableActorType(
     const { address, trace, committed } = ctx;
     const { skill, tenant, key } = describeTurn(kind, cause, ctx);
     const queued = (max: number) => queuedTurns(ctx, max);
-    const callerTrace = message?.callerTrace;
+    const callerTrace = ctx.callerTrace ?? message?.callerTrace;
     // Reminders and durable messages have no caller that could leave.
     const caller = message && ctx.messageId === undefined ? (message.caller ?? CLIENT) : undefined;
     const ended = await run(

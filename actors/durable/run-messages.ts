@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import { RUNS_KIND, type VirtualContext } from '../../cluster/index.ts';
 import {
+  causedBy,
   type Failure,
   newCorrelationId,
   type Result,
@@ -75,7 +76,7 @@ export function sendRunRequests(
     send?.({ kind: RUNS_KIND, key }, request.action, {
       request,
       sender,
-      callerTrace,
+      callerTrace: trace ? causedBy(trace, callerTrace) : callerTrace,
       ...(request.action === 'start' &&
         code.deployment && { deployment: { ...code.deployment, workflows: [] } }),
     } satisfies RunMessage);

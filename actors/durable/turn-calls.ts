@@ -3,7 +3,13 @@
  * authorization of durable messages. Grants, the policy, approvals and the audit log apply as they
  * do to a host call from the sandbox.
  */
-import type { CorrelationId, Json, Result, SkillPackage } from '../../contracts/index.ts';
+import {
+  type CorrelationId,
+  causedBy,
+  type Json,
+  type Result,
+  type SkillPackage,
+} from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import type { Detached, RefOf } from '../../kernel/index.ts';
 import {
@@ -13,6 +19,7 @@ import {
   judgeDoubt,
   principalOf,
   runPolicyOf,
+  tracingOfCall,
 } from '../../sandbox/index.ts';
 import { type effectsActor, remoteFiles, remoteServices } from '../effects/effects-actor.ts';
 import { remoteKeyValue } from '../effects/kv-actor.ts';
@@ -72,7 +79,7 @@ export class TurnCalls {
       skill: skill.manifest.name,
       identity: identityOf(skill),
       idempotencyKey,
-      traceHeaders: callerTrace,
+      ...tracingOfCall(trace ? causedBy(trace, callerTrace) : callerTrace),
       signal: this.#abort.signal,
       onEgress: () => undefined,
     };

@@ -1,5 +1,6 @@
 /** Gives one call the backends of its capabilities, its policy, its budget and its spans. */
-import { type Attributes, type Span, SpanStatusCode, trace } from '@opentelemetry/api';
+
+import { SpanStatusCode, trace } from '@opentelemetry/api';
 import {
   type CapabilityGrants,
   failure,
@@ -8,9 +9,6 @@ import {
   type RunId,
   type SkillPackage,
   type TenantId,
-  type TraceContext,
-  type TraceHeaders,
-  traceHeadersOf,
 } from '../../contracts/index.ts';
 import {
   activeFaults,
@@ -25,6 +23,7 @@ import {
   type ActorContext,
   type ActorRef,
   type ActorSystem,
+  correlated,
   type Detached,
   parentContext,
   type RefOf,
@@ -35,7 +34,6 @@ import {
   type CallSecrets,
   canResume,
   type HostCallBegun,
-  type HostCallEvent,
   type HostEffects,
   type LogLine,
   principalOf,
@@ -50,7 +48,6 @@ import {
   type WorkspaceOwner,
   withOwnSecrets,
 } from '../../sandbox/index.ts';
-import { HOST_CALL } from '../../telemetry/index.ts';
 import { announce, checkpointSink, toAnnounce } from '../effects/at-most-once.ts';
 import {
   type CallOfRun,
@@ -69,6 +66,7 @@ import {
   failedExecution,
   type Invocation,
 } from '../execution.ts';
+import { hostCallSpans, turnAttributes } from './call-spans.ts';
 
 /** The caller, and the services of its node. */
 export interface CallServices {
@@ -146,7 +144,9 @@ export async function executeCall(
 ): Promise<Execution> {
   const { skill } = state;
   const { name, version } = skill.manifest;
-  const { correlationId, clock, log, system, trace: parent } = ctx;
+  const { correlationId, clock, system, trace: parent } = ctx;
+  const log = correlated(system.log, correlationId, request.callerTrace);
+  const ofTurn = turnAttributes(request, parent);
   const { thread } = ctx.self;
   const send = ctx.detached();
   const endAtMs = clock.monotonicMs() + (request.timeLeftMs ?? Number.POSITIVE_INFINITY);
@@ -158,6 +158,7 @@ export async function executeCall(
     'skein.tenant': state.tenant,
     'skein.attempt': request.attempt,
     'skein.replay': request.tape !== undefined,
+    ...ofTurn,
   };
   const span = parent
     ? trace
@@ -169,10 +170,10 @@ export async function executeCall(
         )
     : undefined;
   const own = span && traceOf(span);
-  const spans = own && hostCallSpans(own);
+  const spans = own && hostCallSpans(own, ofTurn);
   const faults = new Set(describeActiveFaults());
   const policy = await runPolicyOf(system, state.policy, request);
-  recordPause(own, 'for the policy', startTime, clock.wallMs());
+  recordPause(own, 'for the policy', startTime, clock.wallMs(), ofTurn);
   const output = request.outputTo && new OutputSender(request.outputTo, send);
   let mayStop = request.stopsAtLimit === true;
   const http = httpOfCall(state, request, system, send, () => mayStop);
@@ -200,12 +201,9 @@ export async function executeCall(
         spans?.events.onHostCallBegun(begun);
       },
     }),
-    // An actor's spans are not exported, so its turn passes the caller's headers on unchanged.
-    traceHeaders: (seq) =>
-      request.entry?.kind === 'actor' && request.callerTrace
-        ? request.callerTrace
-        : (spans?.headersOf(seq, request.callerTrace) ?? request.callerTrace),
-    onHostWaited: (sinceMs) => recordPause(own, 'for a host process', sinceMs, clock.wallMs()),
+    traceHeaders: (seq) => spans?.headersOf(seq, request.callerTrace) ?? request.callerTrace,
+    onHostWaited: (sinceMs) =>
+      recordPause(own, 'for a host process', sinceMs, clock.wallMs(), ofTurn),
     onHostLost: () =>
       log.warn('sandbox host killed; retrying its call in another host', { skill: name }),
     readStorage: request.storage
@@ -301,43 +299,6 @@ function effectsOf(
     ...remoteServices(effects, send, { from, output, deployment: state.skill.deployment }),
     ...files,
   };
-}
-
-/** Opens a span when each host call starts, so that a call that hangs is visible in the trace. */
-function hostCallSpans(parent: TraceContext) {
-  const open = new Map<number, Span>();
-  const events = {
-    onHostCallBegun: ({ seq, name, startWallMs: startTime, detail }: HostCallBegun): void => {
-      const options = { startTime, attributes: { 'skein.detail': detail } };
-      const tracer = trace.getTracer('skein');
-      open.set(seq, tracer.startSpan(`${HOST_CALL}${name}`, options, parentContext(parent)));
-    },
-    onHostCall: ({ seq, endWallMs, ok, detail, attributes }: HostCallEvent): void => {
-      const span = open.get(seq);
-      open.delete(seq);
-      span?.setAttributes({ ...(attributes as Attributes), 'skein.detail': detail });
-      if (!ok) span?.setStatus({ code: SpanStatusCode.ERROR, message: detail });
-      span?.end(endWallMs);
-    },
-  };
-  /**
-   * A host call that is aborted together with its sandbox reports no end, so its span is closed
-   * here.
-   */
-  const endAll = (endWallMs: number): void => {
-    for (const span of open.values()) {
-      span
-        .setStatus({ code: SpanStatusCode.ERROR, message: 'aborted with the skill call' })
-        .end(endWallMs);
-    }
-    open.clear();
-  };
-  /** Returns undefined if tracing is off. */
-  const headersOf = (seq: number, caller: TraceHeaders | undefined): TraceHeaders | undefined => {
-    const span = open.get(seq);
-    return span?.isRecording() ? traceHeadersOf(traceOf(span), caller) : undefined;
-  };
-  return { events, endAll, headersOf };
 }
 
 /**

@@ -1,9 +1,11 @@
 /** Sends a queued call to the skill actor that the scheduler has chosen, and handles the answer. */
+
 import { type ActorContext, type RefOf, recordPause } from '../../kernel/index.ts';
 import { isBatchable } from '../../sandbox/index.ts';
 import type { linesActor } from '../effects/effects-actor.ts';
 import { type Execution, executionOf, type Invocation } from '../execution.ts';
 import type { QueuedCall, Slot } from '../scheduler/model.ts';
+import { turnAttributes } from './call-spans.ts';
 import { GRACE_MS, MOVES_MAX, type PoolState } from './pool-state.ts';
 import { type CallEnd, refOf } from './slots.ts';
 
@@ -40,7 +42,7 @@ export function queuedCall(
   let moves = MOVES_MAX;
   const start = (slot: Slot, isOffered: boolean): void => {
     onStart?.();
-    recordPause(trace, SLOT_WAIT, sinceWallMs, clock.wallMs());
+    recordPause(trace, SLOT_WAIT, sinceWallMs, clock.wallMs(), turnAttributes(asked, trace));
     const request = {
       ...asked,
       policyGeneration: state.policyGeneration?.() ?? 0,

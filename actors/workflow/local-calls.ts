@@ -6,6 +6,7 @@
 import {
   type CapabilityGrants,
   type CorrelationId,
+  causedBy,
   decodeValue,
   encodeToolResult,
   failure,
@@ -15,7 +16,6 @@ import {
   success,
   type TenantId,
   type TraceContext,
-  traceHeadersOf,
   UnsupportedValueError,
 } from '../../contracts/index.ts';
 import type { Tool } from '../../entry/workflow.ts';
@@ -135,7 +135,7 @@ export class LocalCalls {
     const { key, method: type, input: payload } = Object(given) as ActorCallInput;
     const { tenant, timeoutMs, trace, callerTrace, grants } = call;
     const message = { skill: kind, key, type, payload, tenant, timeoutMs, idempotencyKey };
-    const traced = trace && callerTrace && { callerTrace: traceHeadersOf(trace, callerTrace) };
+    const traced = trace && { callerTrace: causedBy(trace, callerTrace) };
     const ask = () => this.#parts.askActor({ ...message, ...traced }, trace, version);
     const request = requestOf(
       'actor.ask',

@@ -2,12 +2,14 @@
 import {
   type CapabilityGrants,
   type CorrelationId,
+  causedBy,
   decodeValue,
   encodeThrown,
   type Failure,
   failure,
   type ItemBatch,
   type Json,
+  outgoingHeaders,
   type Result,
   type RunId,
   type SkeinError,
@@ -19,7 +21,6 @@ import {
   type ToolRequest,
   type TraceContext,
   type TraceHeaders,
-  traceHeadersOf,
   VALUE_TAG,
 } from '../../contracts/index.ts';
 import { diagnostics, thrownDetails } from '../../sandbox/index.ts';
@@ -92,7 +93,7 @@ export const toolRequestOf = (
   ...(input !== undefined && { input }),
   ...factsOfCall(call),
   ...(call.progress !== undefined && { progress: call.progress }),
-  ...(call.trace && traceHeadersOf(call.trace, call.callerTrace)),
+  ...(call.trace && outgoingHeaders(causedBy(call.trace, call.callerTrace))),
 });
 
 /** Returns the result of a call that a replica has answered. */

@@ -2,7 +2,7 @@
 import { inEmptyContext } from '../../host/async-context.ts';
 import { type Connection, requestError } from '../client/connection.ts';
 import { isNodeFailure, requestBody, SkeinHttpError } from '../client/http-error.ts';
-import { keyHeader } from '../client/request-parts.ts';
+import { keyHeader, traceHeaders } from '../client/request-parts.ts';
 import type { Permit } from '../client/request-queue.ts';
 import { abortAfter, backoffMs } from '../client/waiting.ts';
 
@@ -57,8 +57,11 @@ export class Requests {
   /** Resolves to the JSON of the response. Rejects with a `SkeinHttpError`, or with the reason of `until`. */
   async send<Answer>(request: AppRequest): Promise<Answer> {
     if (this.#isClosed) throw appClosed();
+    const headers = { ...(request.body && traceHeaders()), ...request.headers };
     // In the context of a page, the `fetch` of Next.js may answer from a cache.
-    return (await this.track(inEmptyContext(() => this.#repeat(request)))) as Answer;
+    return (await this.track(
+      inEmptyContext(() => this.#repeat({ ...request, headers })),
+    )) as Answer;
   }
 
   /** Makes `close` wait for a call. */

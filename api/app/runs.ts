@@ -1,10 +1,10 @@
 /** Starts the runs of an application, and creates their handles. */
 
 import { CALLER_ID_RULE, isCallerId } from '../../contracts/runs/caller-id.ts';
+import { activeTrace } from '../../contracts/tracing/active-trace.ts';
 import { invalidArgument } from '../client/http-error.ts';
 import { MINIMAL_ANSWER } from '../client/protocol.ts';
 import type { RunView } from '../http/run-views.ts';
-import { activeTrace } from './caller-trace.ts';
 import { continuedMessageIn } from './chat-continuation.ts';
 import { chatResponse, nothingToResume } from './chat-response.ts';
 import { checkFields, checkText, shown } from './options.ts';

@@ -15,7 +15,7 @@ import {
   requestBody,
   SkeinHttpError,
 } from './http-error.ts';
-import { keyHeader } from './request-parts.ts';
+import { keyHeader, traceHeaders } from './request-parts.ts';
 import type { Permit } from './request-queue.ts';
 import { abortAfter, awaitCredential } from './waiting.ts';
 
@@ -53,6 +53,7 @@ interface ActorCall {
   /** The JSON of the message. It keeps retries identical if the caller changes its input meanwhile. */
   readonly json: string;
   readonly idempotencyKey: string | undefined;
+  readonly trace: Readonly<Record<string, string>>;
   readonly timeoutMs: number;
   readonly calledMs: number;
   /** A timeout that the caller gives runs from the call, and the default one from its first request. */
@@ -75,6 +76,7 @@ export async function callActor(
     // A Date would arrive as a string, although the method's parameter has the type Date.
     json: requestBody({ key: actor.key, ...message }, { isExact: true }),
     idempotencyKey,
+    trace: traceHeaders(),
     timeoutMs,
     calledMs: performance.now(),
     hasOwnTimeout: options.timeoutMs !== undefined,
@@ -99,7 +101,7 @@ const replyMsOf = ({ timeoutMs }: ActorCall): number =>
 async function sendCall(connection: Connection, call: ActorCall, permit: Permit): Promise<unknown> {
   const { actor, timeoutMs, hasOwnTimeout, idempotencyKey = randomKey() } = call;
   const path = `/v1/actors/${encodeURIComponent(actor.kind)}`;
-  const headers = keyHeader(idempotencyKey);
+  const headers = { ...call.trace, ...keyHeader(idempotencyKey) };
   const deadline = new CallDeadline({
     startMs: hasOwnTimeout ? call.calledMs : performance.now(),
     timeoutMs,

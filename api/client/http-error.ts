@@ -14,6 +14,8 @@ export class SkeinHttpError extends Error {
   readonly retryable: boolean;
   /** The run that the request has, or may have, started or changed. */
   declare readonly run?: string;
+  /** For an actor call, the ID that `skein trace` and `skein logs --run` take. */
+  declare readonly correlationId?: string;
   /** For EVENTS_EXPIRED, the sequence of the actor's latest event. */
   declare readonly last?: number;
   /** For WORKFLOW_THREW, the error that the handler of an update or a query threw. */
@@ -39,6 +41,7 @@ export class SkeinHttpError extends Error {
     detail: string;
     retryable: boolean;
     run?: string;
+    correlationId?: string;
     last?: number;
     thrown?: SkeinHttpError['thrown'];
     thrownValue?: unknown;
@@ -53,6 +56,7 @@ export class SkeinHttpError extends Error {
     this.status = problem.status;
     this.retryable = problem.retryable;
     if (problem.run !== undefined) this.run = problem.run;
+    if (problem.correlationId !== undefined) this.correlationId = problem.correlationId;
     if (problem.last !== undefined) this.last = problem.last;
     if (problem.thrown) this.thrown = problem.thrown;
     if (problem.thrownValue !== undefined) this.thrownValue = problem.thrownValue;

@@ -39,3 +39,9 @@ export const MINIMAL_ANSWER = 'return=minimal';
 
 /** Stands for `{id}` in a path if the query has the parameter `id`. */
 export const ID_IN_QUERY = '-';
+
+/** The W3C Trace Context of the application's active span. It takes precedence over `traceparent` and `tracestate`. */
+export const TRACEPARENT_HEADER = 'skein-traceparent';
+export const TRACESTATE_HEADER = 'skein-tracestate';
+/** The response header with the correlation ID of an actor call. */
+export const CORRELATION_HEADER = 'skein-correlation-id';

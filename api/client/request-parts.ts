@@ -1,5 +1,8 @@
 /** Encodes the query string and headers of a request, and refuses what would change on the way. */
+
+import { activeTrace } from '../../contracts/tracing/active-trace.ts';
 import { invalidArgument } from './http-error.ts';
+import { TRACEPARENT_HEADER, TRACESTATE_HEADER } from './protocol.ts';
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
@@ -27,4 +30,19 @@ export function keyHeader(key: unknown): Record<string, string> {
   if (isText && /^[ -~]+$/.test(String(key))) return { 'idempotency-key': String(key) };
   const found = typeof key === 'string' ? JSON.stringify(key) : String(key);
   throw invalidArgument('idempotencyKey', found, 'printable ASCII');
+}
+
+/**
+ * Returns the headers that continue the application's active span. Call it before anything is awaited. They have
+ * names of their own, because an instrumented HTTP client adds `traceparent`, and two of those would be invalid.
+ * A browser leaves this to its instrumentation, because an earlier node's preflight would refuse them.
+ */
+export function traceHeaders(): Record<string, string> {
+  const trace =
+    'document' in globalThis || 'importScripts' in globalThis ? undefined : activeTrace();
+  if (!trace?.traceparent) return {};
+  return {
+    [TRACEPARENT_HEADER]: trace.traceparent,
+    ...(trace.tracestate && { [TRACESTATE_HEADER]: trace.tracestate }),
+  };
 }

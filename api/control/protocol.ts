@@ -166,3 +166,7 @@ export async function folderProblem({
 
 /** The route that answers a `StreamPoll`. */
 export const RUN_STREAM_PATH = '/v1/run-streams';
+
+/** A gateway posts the spans of its requests here, at most this many at a time. */
+export const REQUEST_SPANS_PATH = '/v1/request-spans';
+export const REQUEST_SPANS_MAX = 200;

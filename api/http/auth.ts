@@ -7,6 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import type { ActorMessage } from '../../actors/index.ts';
 import {
+  type CorrelationId,
   type Failure,
   failure,
   type Result,
@@ -171,11 +172,12 @@ export async function askPermitted(
   asker: Asker,
   operation: string,
   message: ActorMessage,
+  correlationId?: CorrelationId,
 ): Promise<Result<unknown>> {
   const { node, caller } = asker;
   const on = `${message.skill}/${message.key}`.slice(0, TARGET_LENGTH_MAX);
   const call = apiCallOf(caller, operation, on);
-  const reply = await node.postFrequent(ACTOR_CALLS_PATH, { call, message });
+  const reply = await node.postFrequent(ACTOR_CALLS_PATH, { call, message, correlationId });
   if (reply.ok || !isUnknownRoute(reply.error)) return reply;
   // The node is of an earlier release.
   const permitted = await permit(asker, operation, on);

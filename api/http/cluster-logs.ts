@@ -1,7 +1,14 @@
 /** The operation that reads the logs of all nodes. */
 
 import Type, { type Static } from 'typebox';
-import { closed, failure, type Result, success } from '../../contracts/index.ts';
+import {
+  closed,
+  failure,
+  isCorrelationId,
+  type Result,
+  success,
+  traceKeyOf,
+} from '../../contracts/index.ts';
 import type { RunReport } from '../../runs/index.ts';
 import { isVisibleTo, type LogLine } from '../../telemetry/index.ts';
 import { isNodeId, nodeNames, renameNodes } from '../control/members.ts';
@@ -51,8 +58,9 @@ function nodeIdOf(wanted: string, names: ReadonlyMap<string, string>): Result<st
 async function idsOf({ node, caller }: Session, run: string): Promise<Result<readonly string[]>> {
   const tenant = hasRole(caller.role, 'admin') ? undefined : caller.tenant;
   const found = await node.post<RunReport>('/v1/queries', { kind: 'run', run, tenant });
-  if (found.ok) return success([found.value.run.runId, found.value.run.correlationId]);
-  return found.error.code === 'RUN_NOT_FOUND' ? success([run]) : found;
+  const ofTrace = isCorrelationId(run) ? [traceKeyOf(run)] : [];
+  if (found.ok) return success([found.value.run.runId, found.value.run.correlationId, ...ofTrace]);
+  return found.error.code === 'RUN_NOT_FOUND' ? success([run, ...ofTrace]) : found;
 }
 
 export const CLUSTER_LOGS: Operation = operation('listClusterLogs', {
@@ -74,7 +82,7 @@ export const CLUSTER_LOGS: Operation = operation('listClusterLogs', {
       run: Type.Optional(
         Type.String({
           pattern: '^((run-)?[0-9a-f]{16}|[0-9a-f]{32})$',
-          description: 'A run ID or correlation ID.',
+          description: 'A run ID, correlation ID or trace ID.',
           examples: ['run-8471ce826c162e2d'],
         }),
       ),

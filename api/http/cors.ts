@@ -6,7 +6,10 @@ import type { ServerResponse } from 'node:http';
 
 export function allowAnyOrigin(response: ServerResponse): void {
   response.setHeader('access-control-allow-origin', '*');
-  response.setHeader('access-control-expose-headers', 'retry-after, ratelimit, ratelimit-policy');
+  response.setHeader(
+    'access-control-expose-headers',
+    'retry-after, ratelimit, ratelimit-policy, skein-correlation-id',
+  );
 }
 
 export function sendPreflight(response: ServerResponse, method: string): void {

@@ -75,6 +75,7 @@ export const DURABLE_ACTOR_OPERATIONS: readonly Operation[] = [
     bodyAdvice: 'a smaller payload: send large data in several calls, and keep it in `ctx.storage`',
     takesIdempotencyKey: true,
     takesToken: true,
+    isCorrelated: true,
     summary: 'Sends a message to a skill actor on any node and returns its reply.',
     answer: Type.Object({ reply: Type.Unknown() }, closed),
     handle: async ({

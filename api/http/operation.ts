@@ -1,7 +1,7 @@
 /** Defines an operation of the HTTP API: its route, schemas, required role and handler. */
 import type { Static, TObject, TSchema } from 'typebox';
 import type { ActorMessage } from '../../actors/index.ts';
-import type { Result, TraceHeaders } from '../../contracts/index.ts';
+import type { CorrelationId, Result, TraceHeaders } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { ActorTokens } from './actor-tokens.ts';
 import type { Caller, Role } from './api-keys.ts';
@@ -23,6 +23,8 @@ export interface Session {
   readonly signal: AbortSignal;
   /** The W3C Trace Context of the client that caused this work. */
   readonly callerTrace?: TraceHeaders | undefined;
+  /** The ID in the response, if the operation has `isCorrelated`. */
+  readonly correlationId?: CorrelationId | undefined;
 }
 
 /** A validated request. */
@@ -57,6 +59,8 @@ export interface Operation {
   readonly summary: string;
   /** The lowest role that may call it. */
   readonly role: Role;
+  /** The gateway gives each request a correlation ID, which the response has in a header and in any error. */
+  readonly isCorrelated?: boolean;
   readonly query?: TObject;
   readonly body?: TSchema;
   /** The body limit. Defaults to 64 KiB. */

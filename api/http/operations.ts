@@ -15,6 +15,7 @@ import {
   readTraceHeaders,
   sleep,
   success,
+  withCallerTrace,
 } from '../../contracts/index.ts';
 import {
   BusinessKeySchema,
@@ -237,7 +238,7 @@ const runAction = <B extends TSchema>(
       const post = (more = {}) => actOnRun(node, action, runId, { ...order, ...more });
       const done = await (action === 'retry'
         ? retryWithinQuotas(request, found.value, post)
-        : post());
+        : withCallerTrace<unknown>(action === 'signal' ? request.callerTrace : undefined, post));
       const view = done.ok ? await afterAction(request, runId, action) : done;
       // A repeat of any other action changes nothing.
       if (view.ok || (action !== 'signal' && action !== 'retry')) return view;
@@ -468,7 +469,9 @@ const OPERATIONS: readonly Operation[] = [
       const permitted = await request.permit(runId);
       if (!permitted.ok) return permitted;
       const order = { by: nameOf(caller), ...body, idempotencyKey };
-      const reply = await actOnRun(node, 'update', runId, order);
+      const reply = await withCallerTrace(request.callerTrace, (traced) =>
+        actOnRun(node, 'update', runId, { ...order, ...traced }),
+      );
       return reply.ok
         ? success({ value: reply.value ?? null })
         : withRepeatAdvice(request, reply, runId);

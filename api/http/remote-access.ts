@@ -49,6 +49,7 @@ const ACCESS: Readonly<Record<string, Access>> = {
   'POST /v1/tenants/:name/tools/pause': admin('pauseDependency'),
   'POST /v1/tenants/:name/tools/resume': admin('resumeDependency'),
   'GET /v1/traces/:id': admin(),
+  'POST /v1/traces': admin(),
   'POST /v1/runs': admin('createRun'),
   'POST /v1/runs/:id/follow': admin(),
   'GET /v1/runs/:id/durability': admin(),

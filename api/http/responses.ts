@@ -25,6 +25,8 @@ export interface Problem {
   readonly retryable: boolean;
   /** The run that the request has, or may have, started or changed. */
   readonly run?: string;
+  /** For an actor call, the ID that finds its trace and its log lines. */
+  readonly correlationId?: string;
   /** For EVENTS_EXPIRED, the sequence of the actor's latest event. */
   readonly last?: number;
   /** For WORKFLOW_THREW, the error that the code threw. */

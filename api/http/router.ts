@@ -15,7 +15,6 @@ import {
   KeyedMutex,
   type Ports,
   type Result,
-  readTraceHeaders,
   type SkeinError,
 } from '../../contracts/index.ts';
 import { CONSOLE_PATHS, consoleFile } from '../console/serve-console.ts';
@@ -47,7 +46,8 @@ import { healthOf } from './health.ts';
 import { type ApiRequest, EventData, type Operation, type Session } from './operation.ts';
 import { operationsWith } from './operations.ts';
 import { RequestLimits } from './request-limits.ts';
-import { sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
+import { callerTraceOf, correlationIdOf, type RequestTracing } from './request-tracing.ts';
+import { problemOf, sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
 import { pathOf, RouteTable, takeId } from './route-table.ts';
 import { EventStreams } from './run-events-sse.ts';
 import { READ_RUN_STREAM } from './run-streams.ts';
@@ -78,7 +78,8 @@ interface OpenRoute {
   readonly handle: (request: IncomingMessage, response: ServerResponse) => Handled;
 }
 
-interface GuardedRoute extends Pick<Operation, 'method' | 'path' | 'role' | 'takesToken'> {
+interface GuardedRoute
+  extends Pick<Operation, 'method' | 'path' | 'role' | 'takesToken' | 'isCorrelated'> {
   readonly handle: (response: ServerResponse, session: Session, id: string) => Handled;
 }
 
@@ -93,6 +94,7 @@ interface RouterOptions {
   readonly tenants: GatewayTenants;
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly subscriptions: Subscriptions;
+  readonly tracing: RequestTracing;
   readonly extensions: readonly HttpExtension[];
   readonly mounted: readonly MountedExtension[];
 }
@@ -113,7 +115,7 @@ const isSubscription = (request: IncomingMessage): boolean =>
   SUBSCRIPTIONS.find(request.method, pathOf(request)) !== undefined;
 
 export function createRouter(options: RouterOptions): Router {
-  const { context, auth, tenants, ports, subscriptions, extensions, mounted } = options;
+  const { context, auth, tenants, ports, subscriptions, tracing, extensions, mounted } = options;
   const { timers } = ports;
   const { node, quotas, dataDir, version } = context;
   const operations = operationsWith(extensions);
@@ -130,7 +132,10 @@ export function createRouter(options: RouterOptions): Router {
   function reject(response: ServerResponse, error: SkeinError): void {
     const path = pathOf(response.req);
     sendProblem(response, error, (problem) =>
-      Object.assign({}, ...extensions.map((each) => each.problemFields?.(problem, path, error))),
+      Object.assign(
+        { correlationId: correlationIdOf(response) },
+        ...extensions.map((each) => each.problemFields?.(problem, path, error)),
+      ),
     );
   }
 
@@ -179,7 +184,7 @@ export function createRouter(options: RouterOptions): Router {
       },
       askPermitted: (message) => {
         onPolicyCheck();
-        return askPermitted(session, id, message);
+        return askPermitted(session, id, message, session.correlationId);
       },
     };
   }
@@ -328,7 +333,7 @@ export function createRouter(options: RouterOptions): Router {
     if (!caller.ok) return caller;
     // The limits release a request when its response closes, which may have happened by now.
     if (signal.aborted) return;
-    const callerTrace = readTraceHeaders(headers);
+    const callerTrace = callerTraceOf(headers);
     const session = { caller: caller.value, node, quotas, dataDir, signal, callerTrace };
     return serveAuthenticated(response, session, path);
   }
@@ -349,11 +354,31 @@ export function createRouter(options: RouterOptions): Router {
     if (full) return full;
     const found = guarded.find(method, path);
     if (!found) return noRoute(response, path, guarded.methodsOf(path));
-    const { role, takesToken, handle } = found.route;
+    const { role, takesToken } = found.route;
     if (scope && !takesToken) return outOfScope(scope, `${method} ${found.route.path}`);
     if (!hasRole(has, role)) return failure('ROLE_MISSING', { role, has });
     const id = takeId(response.req, found);
-    return id.ok ? handle(response, session, id.value) : id;
+    if (!id.ok) return id;
+    // Only a POST causes work. A GET can be a stream that lasts for days.
+    return method === 'POST'
+      ? handleTraced(found.route, response, session, id.value)
+      : found.route.handle(response, session, id.value);
+  }
+
+  async function handleTraced(
+    route: GuardedRoute,
+    response: ServerResponse,
+    session: Session,
+    id: string,
+  ): Promise<Failure | void> {
+    const { callerTrace, caller } = session;
+    const startMs = ports.clock.wallMs();
+    const correlationId = route.isCorrelated ? tracing.correlate(response, callerTrace) : undefined;
+    const failed = await route.handle(response, { ...session, correlationId }, id);
+    const error = failed?.error;
+    const status = error ? problemOf(error).status : response.statusCode;
+    tracing.served({ response, route, tenant: caller.tenant, callerTrace, startMs, status, error });
+    return failed;
   }
 
   const onRequest: RequestListener = async (request, response) => {

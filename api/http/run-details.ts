@@ -11,6 +11,7 @@ import { type Operation, operation } from './operation.ts';
 import { CallSchema, callOf } from './run-views.ts';
 import { tenantRun } from './tenant-runs.ts';
 import { TRACE } from './traces.ts';
+import { WHOLE_TRACE } from './whole-trace.ts';
 
 const text = Type.String();
 const LINES_MAX = 500;
@@ -51,6 +52,7 @@ const ReceiptSchema = Type.Object(
 /** Each of these sees only the runs of the caller's tenant. */
 export const RUN_DETAIL_OPERATIONS: readonly Operation[] = [
   TRACE,
+  WHOLE_TRACE,
   operation('listCalls', {
     method: 'GET',
     path: '/v1/runs/{id}/calls',

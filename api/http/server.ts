@@ -2,18 +2,21 @@
  * The HTTP API server of a node or group. It reaches the node through the control socket, as the
  * CLI does, so that it can run as its own process, where no client can stall a run.
  */
+
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
 import {
   failure,
+  idSourceOf,
   type Ports,
   type Result,
   reasonOf,
   type SkeinError,
   success,
 } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
 import { ControlClient } from '../control/client.ts';
 import type { DirectLink } from '../control/protocol.ts';
 import type { ApiKeys } from './api-keys.ts';
@@ -24,6 +27,7 @@ import { GatewayTenants } from './gateway-tenants.ts';
 import { heldRequestsOf } from './held-requests.ts';
 import { checkListenAddress } from './listen-address.ts';
 import { Quotas } from './quotas.ts';
+import { RequestTracing } from './request-tracing.ts';
 import { createRouter, isWebSocketSubscription } from './router.ts';
 import { SocketRoutes, socketRoutesOf } from './socket-routes.ts';
 import { WebSocketSubscriptions } from './subscription-websocket.ts';
@@ -114,7 +118,9 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     settings: options.subscriptions,
     onCount: countOf('subscriptions'),
   });
+  const tracing = new RequestTracing(node, ports, idSourceOf(realPorts.random));
   const router = createRouter({
+    tracing,
     context,
     auth,
     tenants,
@@ -168,6 +174,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
       const closed = new Promise((resolve) => server.close(resolve));
       await held.answerAll(ports.timers);
       for (const extension of mounted.toReversed()) await extension.close?.();
+      await tracing.flush();
       subscriptions.close();
       webSockets.close();
       sockets.close();

@@ -1,6 +1,12 @@
 /** The operations on a tenant's events and webhooks. */
 import Type, { type Static } from 'typebox';
-import { closed, LIMITS, newCorrelationId, type Result } from '../../contracts/index.ts';
+import {
+  closed,
+  LIMITS,
+  newCorrelationId,
+  type Result,
+  withCallerTrace,
+} from '../../contracts/index.ts';
 import { EventSchema, PageSchema, WebhookDefinitionSchema } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
 import type { TriggerRequest } from '../../runtime/index.ts';
@@ -91,11 +97,10 @@ export const TRIGGER_OPERATIONS: readonly Operation[] = [
     handle: (request) => {
       const { body, caller, idempotencyKey } = request;
       const id = body.id ?? idempotencyKey ?? newCorrelationId(realPorts.random);
-      return changeTriggers(request, {
-        kind: 'publish',
-        tenant: caller.tenant,
-        event: { ...body, id },
-      });
+      const publish = { kind: 'publish', tenant: caller.tenant, event: { ...body, id } } as const;
+      return withCallerTrace(request.callerTrace, (traced) =>
+        changeTriggers(request, { ...publish, ...traced }),
+      );
     },
   }),
   operation('listWaitingEvents', {

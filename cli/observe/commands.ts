@@ -15,7 +15,7 @@ export function addObserveCommands(program: CliCommand): void {
     .remote()
     .helpGroup(HELP_GROUPS.observe)
     .example('skein logs --level warn --since 30m')
-    .option('--run <id>', "filter by run ID, caller's ID or correlation ID", oneValue)
+    .option('--run <id>', "filter by run ID, caller's ID, correlation ID or trace ID", oneValue)
     .option('--skill <name>', 'filter by skill', oneValue)
     .option('--node <name>', 'filter by the name or ID of a node', oneValue)
     .addOption(
@@ -39,13 +39,13 @@ export function addObserveCommands(program: CliCommand): void {
     )
     .handle(async (options: LogsOptions) => (await import('./logs.ts')).logsCommand(options));
   program
-    .add('trace', 'Show the trace of a run and where its time went')
+    .add('trace', 'Show a trace, and where its time went')
     .remote()
     .helpGroup(HELP_GROUPS.observe)
     .example('skein trace RUN_ID')
     .runArgument(
       '<id>',
-      "run ID, caller's ID, correlation ID, or - to read skein run --json from stdin",
+      "run ID, caller's ID, correlation ID, trace ID, or - to read skein run --json from stdin",
       (text) => text === '-',
     )
     .option('--explain', 'print only a summary')

@@ -5,12 +5,14 @@ import {
   failure,
   findMember,
   isCallerId,
+  isCorrelationId,
   printable,
   type Result,
   type RunId,
   type SkeinError,
   skeinError,
   success,
+  traceKeyOf,
 } from '../../contracts/index.ts';
 import type { LogFilter } from '../../telemetry/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
@@ -36,6 +38,7 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
   const of: string[] = about?.ok ? [about.value.run.runId, about.value.run.correlationId] : [];
   // Log lines can outlive their run's retention.
   if (about?.ok === false && run !== undefined) of.push(run);
+  if (run !== undefined && isCorrelationId(run)) of.push(traceKeyOf(run));
   const node = options.node === undefined ? success(undefined) : await idOf(options.node, data);
   if (!node.ok) return reportError(node.error, json);
   if (node.value === undefined) await warnOfDeadMembers(data);

@@ -2,6 +2,7 @@
 
 import {
   counted,
+  DEFAULT_TENANT,
   failure,
   isCorrelationId,
   printable,
@@ -10,7 +11,10 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
+import type { WholeTrace } from '../../runtime/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
+import { partKindOf } from '../../telemetry/span-attributes.ts';
+import { partsOfTrace } from '../../telemetry/trace-parts.ts';
 import { firstFailure, runIn, timeBreakdown } from '../../telemetry/trace-summary.ts';
 import { inState, outcomeText, shownStateOf } from '../runs/run-states.ts';
 import { askJournals, warnOfMissingNodes } from '../shared/ask-node.ts';
@@ -31,6 +35,7 @@ import {
 import { clientOf, withNodeNames } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
 import { summarise, waterfall, workLines } from './waterfall.ts';
+import { partSummary, showWholeTrace } from './whole-trace.ts';
 
 export interface TraceOptions extends GlobalOptions {
   /** Shows every span, including internal ones. */
@@ -40,29 +45,44 @@ export interface TraceOptions extends GlobalOptions {
 }
 
 export async function traceCommand(wanted: string, options: TraceOptions): Promise<number> {
-  const spans = wanted === '-' ? await spansOfInput() : await spansOfNode(wanted, options.data);
-  if (!spans.ok) return reportError(spans.error, options.json);
-  const [first] = spans.value;
+  const found = wanted === '-' ? await spansOfInput() : await spansOfNode(wanted, options.data);
+  if (!found.ok) return reportError(found.error, options.json);
+  const { spans, whole } = found.value;
+  const [first] = spans;
   // The trace may be on a node that is down.
   if (!first && wanted !== '-') await warnOfMissingNodes(options.data);
   if (!first)
     return reportError(failure('TRACE_NOT_FOUND', { correlationId: wanted }).error, options.json);
-  const summary = summarise(spans.value);
-  if (options.json) printJson({ correlationId: first.traceId, ...summary, tree: spans.value });
-  else {
-    const named = await withNodeNames(spans.value, options.data);
-    if (!options.explain || !runIn(named)) showTrace(named, options.all);
-    else for (const sentence of explanation(named)) printLine(wrap(sentence, 0));
-    const next = nextStep(named);
-    if (next) printNote(next);
+  const parts = partsOfTrace(whole?.spans ?? spans);
+  const { traceId: correlationId } = first;
+  const { traceId = correlationId, isTruncated = false } = whole ?? {};
+  if (options.json) {
+    const outline = { traceId, parts: parts.map(partSummary), isTruncated };
+    printJson({ correlationId, ...summarise(spans), tree: spans, ...outline });
+    return 0;
   }
+  const named = await withNodeNames(spans, options.data);
+  const hasRun = runIn(named) !== undefined;
+  if (options.explain && hasRun)
+    for (const sentence of explanation(named)) printLine(wrap(sentence, 0));
+  else showTrace(named, options.all);
+  const hasMore =
+    traceId !== correlationId ||
+    parts.some(({ span, setIn }) => span.traceId !== correlationId || setIn);
+  if (whole && hasMore && !(options.explain && hasRun)) {
+    printLine();
+    showWholeTrace(whole);
+  }
+  const next = nextStep(named);
+  if (next) printNote(next);
   return 0;
 }
 
-/** `all` includes internal spans. A trace without a run has only those. */
+/** `all` includes internal spans. */
 export function showTrace(spans: readonly SpanRecord[], all = false): void {
   const run = runIn(spans);
-  if (all || !run) {
+  const part = run ?? spans.find(partKindOf);
+  if (all || !part) {
     const { spans: count, orphans } = summarise(spans);
     printLine(
       `${bold(`trace ${spans[0]?.traceId}`)}: ${counted(count, 'span')}, ${counted(orphans, 'orphan')}`,
@@ -70,12 +90,19 @@ export function showTrace(spans: readonly SpanRecord[], all = false): void {
     for (const line of waterfall(spans)) printLine(line);
     return;
   }
-  const { 'skein.run': id = '', 'skein.node': node = '' } = run.attributes;
-  printLine(`${bold(`trace ${run.traceId}`)}  ${dim(`started ${shortTime(run.startMs)}`)}`);
-  printLine(dim(`${id}${node === '' ? '' : ` on ${node}`}`));
+  const {
+    'skein.run': id,
+    'skein.node': node,
+    'skein.tenant': tenant = DEFAULT_TENANT,
+  } = part.attributes;
+  printLine(`${bold(`trace ${part.traceId}`)}  ${dim(`started ${shortTime(part.startMs)}`)}`);
+  printLine(
+    dim(run ? `${id ?? ''}${node === undefined ? '' : ` on ${node}`}` : `tenant ${tenant}`),
+  );
   printLine();
   const lines = workLines(spans);
   for (const line of lines) printLine(line);
+  if (!run) return;
   if (lines.length > 0) printLine();
   for (const sentence of explanation(spans)) printLine(wrap(sentence, 0));
 }
@@ -148,7 +175,24 @@ const pasted = (id: string): string =>
     .replace(/[\s.,;:)]+$/, '')
     .toLowerCase();
 
-async function spansOfNode(text: string, dataDir: string): Promise<Result<readonly SpanRecord[]>> {
+interface Found {
+  /** The spans of one correlation ID. */
+  readonly spans: readonly SpanRecord[];
+  /** Undefined unless a running node of this release has answered. */
+  readonly whole?: WholeTrace | undefined;
+}
+
+const alone = (spans: Result<readonly SpanRecord[]>): Result<Found> =>
+  spans.ok ? success({ spans: spans.value }) : spans;
+
+/** A trace ID stands for the first run of its trace, or else for its first part. */
+function firstOf({ spans }: WholeTrace): readonly SpanRecord[] {
+  const parts = partsOfTrace(spans);
+  const first = parts.find(({ kind }) => kind === 'run') ?? parts[0];
+  return spans.filter(({ traceId }) => traceId === first?.span.traceId);
+}
+
+async function spansOfNode(text: string, dataDir: string): Promise<Result<Found>> {
   const given = pasted(text).replace(/^[0-9a-f]{16}$/, 'run-$&');
   const run = given.startsWith('run-')
     ? await askJournals(dataDir, { kind: 'budget', runId: given as RunId })
@@ -157,22 +201,26 @@ async function spansOfNode(text: string, dataDir: string): Promise<Result<readon
   const wanted = run?.value.run.correlationId ?? given;
   if (!isCorrelationId(wanted)) {
     const expected =
-      'a run ID, a correlation ID of 32 hex characters, or - to read the output of skein run --json';
+      'a run ID, a trace ID or correlation ID of 32 hex characters, or - to read the output of skein run --json';
     return failure('ARGUMENT_INVALID', {
       argument: 'id',
       found: JSON.stringify(wanted.slice(0, 80)),
       expected,
     });
   }
-  const spans = await clientOf(dataDir).get<readonly SpanRecord[]>(`/v1/traces/${wanted}`);
-  if (spans.ok || spans.error.code !== 'NODE_UNREACHABLE') return spans;
-  return (await import('../shared/temporary-node.ts')).askStopped(dataDir, {
-    kind: 'trace',
-    trace: wanted,
-  });
+  const client = clientOf(dataDir);
+  const spans = await client.get<readonly SpanRecord[]>(`/v1/traces/${wanted}`);
+  if (!spans.ok && spans.error.code === 'NODE_UNREACHABLE') {
+    const { askStopped } = await import('../shared/temporary-node.ts');
+    return alone(await askStopped(dataDir, { kind: 'trace', trace: wanted }));
+  }
+  const whole = spans.ok ? await client.post<WholeTrace>('/v1/traces', { id: wanted }) : undefined;
+  if (!spans.ok || !whole?.ok) return alone(spans);
+  const own = spans.value.length > 0 ? spans.value : firstOf(whole.value);
+  return success({ spans: own, whole: whole.value });
 }
 
-async function spansOfInput(): Promise<Result<readonly SpanRecord[]>> {
+async function spansOfInput(): Promise<Result<Found>> {
   const { checkSpans } = await import('./span-schema.ts');
   const invalid = (found: string) =>
     failure('ARGUMENT_INVALID', {
@@ -186,7 +234,7 @@ async function spansOfInput(): Promise<Result<readonly SpanRecord[]>> {
     const document = JSON.parse(text.value) as { readonly spans?: unknown } | null;
     const checked = checkSpans(document?.spans);
     return checked.ok
-      ? success(checked.value as readonly SpanRecord[])
+      ? success({ spans: checked.value as readonly SpanRecord[] })
       : invalid(`${checked.mismatch.pointer} ${checked.mismatch.found}`);
   } catch {
     return invalid('invalid JSON');
@@ -246,5 +294,6 @@ export async function tracesCommand(options: TracesOptions): Promise<number> {
     });
     printNote('To inspect one: skein trace ID');
   }
+  if (errors && !json) printNote('For the failed turns of actors: skein failures');
   return 0;
 }

@@ -13,8 +13,8 @@ import { dim, formatDuration, red, wrap } from '../shared/output.ts';
 import { type Row, table, truncate } from '../shared/table.ts';
 
 /** With their separators, the three columns fill 80 characters. */
-const LABEL_COLUMNS = 43;
-const TIME_COLUMNS = 8;
+export const LABEL_COLUMNS = 43;
+export const TIME_COLUMNS = 8;
 const BAR_COLUMNS = 27;
 const ERROR_LENGTH = 400;
 const SPANS_MAX = 400;
@@ -34,7 +34,7 @@ export function summarise(spans: readonly SpanRecord[]): TraceSummary {
 }
 
 /** Returns two cells: a span's duration, and a bar for its position within the whole trace. */
-function timeCells({ startMs, endMs }: Times, whole: Times, suffix = ''): readonly string[] {
+export function timeCells({ startMs, endMs }: Times, whole: Times, suffix = ''): readonly string[] {
   const scale = BAR_COLUMNS / Math.max(whole.endMs - whole.startMs, 0.001);
   const left = Math.min(BAR_COLUMNS - 1, Math.floor((startMs - whole.startMs) * scale));
   const width = Math.round((endMs - startMs) * scale);

@@ -1,6 +1,7 @@
 /** Hosts the partitions of one actor type that this node owns, and passivates their idle actors. */
 
 import {
+  idSourceOf,
   LIMITS,
   type Log,
   type MeterBatch,
@@ -89,6 +90,7 @@ export class ActorTypeHost {
       receiptsMs: dependencies.receiptsMs,
       admitGrowth: dependencies.access.form === 'durable' ? dependencies.admitGrowth : undefined,
       counters: new ActorCounters(kind, ports.clock, onTurn),
+      ids: idSourceOf(ports.random),
       report: dependencies.report,
       recentTurns: dependencies.recentTurns,
       activations: new ActivationList(budget),

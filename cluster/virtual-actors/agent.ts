@@ -1,12 +1,14 @@
 /**
  * The `virtual` actor, one per node, through which other nodes reach this node's virtual actors.
  */
+
 import { LIMITS, success } from '../../contracts/index.ts';
 import { type ActorContext, defineActor, type RefOf } from '../../kernel/index.ts';
 import type { ActorTypeHost } from './actor-type-host.ts';
 import { receiveLarge, sendIfLarge } from './large-values.ts';
 import type { MessageNumber } from './outbox.ts';
 import { isRequest } from './partition-requests.ts';
+import { type MessageOrigin, originOf, readOrigin } from './turn-trace.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { isKey } from './virtual-address.ts';
 
@@ -22,6 +24,8 @@ export interface Delivery {
   readonly waitMs: number;
   /** The sender's remaining time. Earlier releases do not send it. */
   readonly leftMs?: number;
+  /** Earlier releases neither send nor read it. */
+  readonly origin?: MessageOrigin | undefined;
 }
 
 /** The reply to a delivery. A large value is replaced by `json` (large-values.ts). */
@@ -65,7 +69,7 @@ async function deliver(
   const { kind, key, type, payload, partition, once, idempotencyKey, waitMs, leftMs } = Object(
     delivery,
   ) as Delivery;
-  const { system, askedFrom: sender } = ctx;
+  const { system, trace, askedFrom: sender } = ctx;
   const { ask } = ctx.detached();
   const isValid =
     typeof key === 'string' &&
@@ -88,6 +92,7 @@ async function deliver(
     once,
     idempotencyKey,
     payload: body.value,
+    origin: readOrigin(delivery.origin) ?? (trace && originOf(trace)),
     deadlineMs,
     send: (ref, as, ticket) => ask(ref, as, ticket, { timeoutMs: WAIT_MS_MAX }),
   });

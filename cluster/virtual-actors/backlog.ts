@@ -2,8 +2,10 @@
  * The messages that wait for one actor. A message is refused as soon as those before it must outlast
  * its timeout, so that its sender learns of the overload early, and knows that it was not processed.
  */
+
 import type { Clock, SkeinError } from '../../contracts/index.ts';
 import type { MessageNumber } from './outbox.ts';
+import type { MessageOrigin } from './turn-trace.ts';
 
 /** A waiting message. The kernel's mailbox carries it by reference. */
 export interface Ticket {
@@ -15,6 +17,7 @@ export interface Ticket {
   readonly once?: MessageNumber | undefined;
   /** Set for an ask that is processed once, however often it arrives. */
   readonly idempotencyKey?: string | undefined;
+  readonly origin?: MessageOrigin | undefined;
   /** Answers the sender that the message will not be processed. */
   readonly refuse: (error: SkeinError) => void;
 }

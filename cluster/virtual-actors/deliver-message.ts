@@ -18,12 +18,12 @@ const NON_RETRYABLE_CODES: ReadonlySet<string> = new Set(['MESSAGE_INVALID', 'DE
 /** Returns the actor's answer, or ACTOR_OVERLOADED as soon as its backlog outlasts the message's timeout. */
 export function deliverMessage(
   live: LiveActor,
-  { type, payload, deadlineMs, once, idempotencyKey, send }: LocalMessage,
+  { type, payload, deadlineMs, once, idempotencyKey, origin, send }: LocalMessage,
 ): Promise<VirtualAnswer> {
   const { ref, backlog } = live;
   const { promise, resolve } = Promise.withResolvers<VirtualAnswer>();
   const refuse = (error: SkeinError): void => resolve({ kind: 'refused', error });
-  const ticket: Ticket = { type, payload, deadlineMs, once, idempotencyKey, refuse };
+  const ticket: Ticket = { type, payload, deadlineMs, once, idempotencyKey, origin, refuse };
   if (!backlog.add(ticket)) return promise;
   live.workBegan();
   void send(ref, live.mailboxType(type), ticket).then((result) => {

@@ -9,6 +9,7 @@ import {
   type Clock,
   isOutage,
   type Log,
+  logIdsOf,
   maskedMessage,
   type SkeinError,
   stackOf,
@@ -171,7 +172,7 @@ export class FailureLog {
       delayMs: report.retryInMs,
       error: error.message.slice(0, MESSAGE_LENGTH),
       stack: isFirst ? stackOf(error)?.slice(0, STACK_LENGTH) : undefined,
-      correlationId: report.correlationId,
+      ...logIdsOf(report),
       actor: report.address,
       skill: report.kind,
     };

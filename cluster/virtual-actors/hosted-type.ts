@@ -1,5 +1,5 @@
 /** An actor type on a node that hosts it. */
-import type { Log, Ports, Result } from '../../contracts/index.ts';
+import type { IdSource, Log, Ports, Result } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { ActivationList } from './activations.ts';
 import type { ActorCounters } from './actor-statistics.ts';
@@ -17,6 +17,7 @@ export interface HostedType {
   /** Decides whether a turn may add this much data. */
   readonly admitGrowth?: ((key: string, bytes: number) => Result<void>) | undefined;
   readonly counters: ActorCounters;
+  readonly ids: IdSource;
   readonly report: TurnListener;
   readonly recentTurns: RecentTurns;
   readonly activations: ActivationList;

@@ -18,6 +18,7 @@ import {
   type ActorContext,
   type ActorDefinition,
   type ActorRef,
+  correlated,
   defineActor,
   displayAs,
   type Handlers,
@@ -42,6 +43,8 @@ import {
   reminderHandlerOf,
 } from './turn-causes.ts';
 import { TurnData } from './turn-data.ts';
+import type { TurnReport } from './turn-report.ts';
+import { beginTurnTrace, type TurnTrace } from './turn-trace.ts';
 import { type AnyVirtualDefinition, notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
 
@@ -142,7 +145,7 @@ export class LiveActor implements LocalMailbox {
     this.workBegan();
     // A migrated state, or the last turn of an earlier activation, may not be durable yet.
     if (!definition.pipelined) await this.#partition.durable(this.activation.key);
-    const { answer } = await this.#handle(ticket, ctx);
+    const { answer } = await this.#handle(ticket);
     void answer.then(() => this.workEnded());
     const reply = definition.pipelined ? ctx.replyLater(answer) : await answer;
     this.backlog.afterTurn(ticket.type, ports.clock.monotonicMs() - startMs);
@@ -156,7 +159,7 @@ export class LiveActor implements LocalMailbox {
 
   // --- internals
 
-  #handle(ticket: Ticket, ctx: ActorContext): Handled | Promise<Handled> {
+  #handle(ticket: Ticket): Handled | Promise<Handled> {
     const now = (answer: VirtualAnswer): Handled => ({ answer: Promise.resolve(answer) });
     if (!this.isHeld()) return now(notHere("the actor's lease has ended"));
     try {
@@ -164,7 +167,7 @@ export class LiveActor implements LocalMailbox {
         ticket.type === DUE
           ? dueCause(ticket.payload as string, this.#causes)
           : messageCause(ticket, this.#causes);
-      if (cause) return this.#run(cause, ctx, ticket.deadlineMs);
+      if (cause) return this.#run(cause, ticket.deadlineMs);
     } catch (thrown) {
       return now({ kind: 'refused', error: this.#errorIn(thrown, ticket.type) });
     }
@@ -173,9 +176,11 @@ export class LiveActor implements LocalMailbox {
     return { answer: durable.then((result) => answerTo(result, undefined)) };
   }
 
-  async #run(cause: Cause, { trace, log }: ActorContext, deadlineMs: number): Promise<Handled> {
-    const { ports, counters } = this.#type;
+  async #run(cause: Cause, deadlineMs: number): Promise<Handled> {
+    const { ports, counters, ids, system } = this.#type;
     const { clock, random } = ports;
+    const trace = beginTurnTrace(cause.origin, ids);
+    const log = correlated(system.log, trace.context.correlationId, trace.callerTrace);
     const { key } = this.activation;
     const { address, view } = this.#causes;
     const data = new TurnData(key, address, view);
@@ -225,7 +230,7 @@ export class LiveActor implements LocalMailbox {
       const elapsedMs = clock.monotonicMs() - startMs;
       const failed = error ?? (result.ok ? turn.facts.error : result.error);
       counters.turnEnded(!failed && !turn.countsAsFailed, elapsedMs);
-      this.#report(cause, turn, failed, elapsedMs);
+      this.#report(cause, turn, trace, { error: failed, elapsedMs });
       if (result.ok && !error) for (const tell of turn.tells) tell();
       // Nobody reads the reply to a durable message.
       return answerTo(result, cause.consume ? undefined : value);
@@ -233,7 +238,12 @@ export class LiveActor implements LocalMailbox {
     return { answer };
   }
 
-  #report(cause: Cause, turn: Turn, error: SkeinError | undefined, elapsedMs: number): void {
+  #report(
+    cause: Cause,
+    turn: Turn,
+    { context, callerTrace }: TurnTrace,
+    { error, elapsedMs }: Pick<TurnReport, 'error' | 'elapsedMs'>,
+  ): void {
     const { definition, ports, report } = this.#type;
     const { facts } = turn;
     report({
@@ -251,7 +261,11 @@ export class LiveActor implements LocalMailbox {
       hasErased: turn.wantsErasure && !error,
       startedAtMs: ports.clock.wallMs() - elapsedMs,
       elapsedMs,
-      correlationId: turn.context.trace?.correlationId,
+      correlationId: context.correlationId,
+      spanId: context.spanId,
+      isStep: cause.origin?.isStep,
+      callerTrace,
+      setBy: cause.fired?.setBy,
     });
   }
 

@@ -3,6 +3,7 @@
  * and deleted once its receiver has stored its number. Those for one receiver are sent one at a time
  * and in order, so the receiver needs to remember only the last number of each channel.
  */
+
 import {
   type Json,
   keepNewest,
@@ -19,6 +20,7 @@ import type { Row } from '../../store/index.ts';
 import { type FailingRow, failingMessage } from './failing-row.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
 import { FIELD, OUTBOX_KEY, sortable, withPrefix } from './storage/fields.ts';
+import type { MessageOrigin } from './turn-trace.ts';
 import { formatVirtualAddress, type VirtualAddress } from './virtual-address.ts';
 
 /** Identifies a durable message. The numbers of a channel only increase. */
@@ -30,7 +32,9 @@ export interface MessageNumber {
 export interface OutgoingMessage extends VirtualAddress {
   readonly type: string;
   readonly payload: Json | undefined;
-  readonly trace: TraceContext | undefined;
+  /** Only earlier releases store it, in place of `origin`. */
+  readonly trace?: TraceContext | undefined;
+  readonly origin?: MessageOrigin | undefined;
 }
 
 export type SendDurable = (

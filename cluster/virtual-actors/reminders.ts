@@ -18,6 +18,8 @@ export interface Reminder {
   readonly nonce?: string | undefined;
   /** The code that has set it had no handler for it, so it is dropped unless a later one has. Any other waits for its handler. */
   readonly isOptional?: true;
+  /** The `traceparent` of the turn that has set it, to which the trace of each firing links. */
+  readonly setBy?: string | undefined;
   /** Set while a firing that has failed waits for its retry. */
   readonly retry?:
     | { readonly failures: number; readonly atMs: number; readonly reason?: string }
@@ -38,6 +40,7 @@ export function withReminder(
     readonly time: ReminderTime;
     readonly payload: Json | undefined;
     readonly nonce?: string;
+    readonly setBy?: string;
     readonly isOptional?: boolean | undefined;
     /** The reminder that is firing, whose sequence continues if it is set again. */
     readonly fired?: Reminder | undefined;
@@ -69,6 +72,7 @@ export function withReminder(
     nonce,
     everyMs,
     payload,
+    ...(request.setBy && { setBy: request.setBy }),
     ...(request.isOptional && { isOptional: true }),
   };
   return success([...others, reminder]);

@@ -3,6 +3,7 @@
  * not have the partition, the router tries again, with backoff and a bounded number of attempts. A
  * message that may have run is never resent.
  */
+
 import {
   type Failure,
   failure,
@@ -33,6 +34,7 @@ import type { MessageNumber } from './outbox.ts';
 import type { Requests } from './partition-requests.ts';
 import type { Placement } from './placement/placement.ts';
 import { RemoteAsks } from './remote-asks.ts';
+import { type MessageOrigin, originOf } from './turn-trace.ts';
 import type { TypeAccess } from './type-access.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress, type VirtualAddress } from './virtual-address.ts';
@@ -47,6 +49,8 @@ export interface RoutedMessage extends Route {
   readonly type: string;
   readonly payload: unknown;
   readonly trace?: TraceContext | undefined;
+  /** Default: `trace`. */
+  readonly origin?: MessageOrigin | undefined;
   /** Set for a durable message. */
   readonly once?: MessageNumber;
   readonly idempotencyKey?: string | undefined;
@@ -186,9 +190,11 @@ export class Router {
   async #send(
     node: string,
     partition: number,
-    { kind, key, type, payload, trace, once, idempotencyKey }: RoutedMessage,
+    message: RoutedMessage,
     endMs: number,
   ): Promise<VirtualAnswer> {
+    const { kind, key, type, payload, trace, once, idempotencyKey } = message;
+    const origin = message.origin ?? (trace && originOf(trace));
     const options = () => ({
       timeoutMs: endMs - this.#system.clock.monotonicMs(),
       trace,
@@ -203,6 +209,7 @@ export class Router {
           payload,
           once,
           idempotencyKey,
+          origin,
           deadlineMs: endMs,
           send: (ref, as, ticket) => this.#system.ask(ref, as, ticket, options()),
         }) ?? notHere(NOT_HOSTED)
@@ -219,6 +226,7 @@ export class Router {
       idempotencyKey,
       waitMs,
       leftMs,
+      origin,
     };
     const verb = large ? 'deliverJson' : 'deliver';
     const result = await this.#remote.resultOf(

@@ -1,4 +1,5 @@
 /** What a turn must record about the reminder or the durable message that it handles. */
+
 import {
   awaitsCode,
   type Json,
@@ -13,6 +14,7 @@ import { firingOf, type Reminder, withoutFired } from './reminders.ts';
 import { FIELD } from './storage/fields.ts';
 import { type RowView, readField } from './storage/row-view.ts';
 import type { TurnData } from './turn-data.ts';
+import type { MessageOrigin } from './turn-trace.ts';
 import type { AnyVirtualDefinition, VirtualContext } from './virtual-actor.ts';
 
 /** Why a turn runs. */
@@ -22,6 +24,7 @@ export interface Cause {
   readonly handle: (state: unknown, context: VirtualContext) => unknown;
   readonly fired?: Reminder;
   readonly messageId?: string;
+  readonly origin?: MessageOrigin | undefined;
   /** The number of earlier attempts, all of which have failed. */
   readonly failures?: number | undefined;
   /** Records, with the handler's changes, that the cause has been dealt with. */
@@ -39,6 +42,7 @@ export interface FailedMessage {
   readonly failures: number;
   readonly retryAtMs: number;
   readonly reason: string;
+  readonly origin?: MessageOrigin | undefined;
 }
 
 export interface CauseParts {
@@ -62,16 +66,17 @@ const retryDelayMs = (failures: number, maxMs: number): number =>
 
 /** Returns the cause for a message, or undefined if it repeats a durable one. */
 export function messageCause(
-  { type, payload, once, idempotencyKey }: Ticket,
+  { type, payload, once, idempotencyKey, origin }: Ticket,
   parts: CauseParts,
 ): Cause | undefined {
   const handle = handlerOf(parts.definition, type, payload);
   if (typeof idempotencyKey === 'string')
     return {
       type,
+      origin,
       handle: handleOnce(handle, keyedMessage(idempotencyKey, type, payload as Json)),
     };
-  if (!once) return { type, handle };
+  if (!once) return { type, handle, origin };
   const field = FIELD.received + once.channel;
   const [last = 0] = readField<Received>(parts.view, field) ?? [];
   if (once.number <= last) return undefined;
@@ -82,10 +87,16 @@ export function messageCause(
   };
   const postpone = (data: TurnData, error: SkeinError): void => {
     consume(data);
-    postponeMessage(data, messageId, { type, payload: payload as Json, failures: 0 }, error, parts);
+    postponeMessage(
+      data,
+      messageId,
+      { type, payload: payload as Json, failures: 0, origin },
+      error,
+      parts,
+    );
   };
   const retryInMs = (error: SkeinError): number => messageDelayMs(1, error);
-  return { type, handle, messageId, consume, postpone, retryInMs };
+  return { type, handle, messageId, origin, consume, postpone, retryInMs };
 }
 
 /** The value of a `received` field. */
@@ -101,6 +112,7 @@ export function dueCause(field: string, parts: CauseParts): Cause | undefined {
     type: failed.type,
     handle: handlerOf(parts.definition, failed.type, failed.payload),
     messageId,
+    origin: failed.origin,
     failures: failed.failures,
     consume: (data) => data.set(field, null),
     postpone: (data, error) => postponeMessage(data, messageId, failed, error, parts),
@@ -175,14 +187,14 @@ const handleOnce =
 function postponeMessage(
   data: TurnData,
   messageId: string,
-  { type, payload, failures: before }: Pick<FailedMessage, 'type' | 'payload' | 'failures'>,
+  { type, payload, origin, failures: before }: Omit<FailedMessage, 'retryAtMs' | 'reason'>,
   error: SkeinError,
   { nowMs }: CauseParts,
 ): void {
   const failures = before + 1;
   const retryAtMs = nowMs() + messageDelayMs(failures, error);
   const reason = error.message.slice(0, REASON_LENGTH);
-  const failed = { type, payload, failures, retryAtMs, reason };
+  const failed = { type, payload, origin, failures, retryAtMs, reason };
   data.set(FIELD.failedMessage + messageId, JSON.stringify(failed), retryAtMs);
 }
 

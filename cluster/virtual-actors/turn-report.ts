@@ -1,5 +1,5 @@
 /** What a node learns about each turn of its actors. Traces, failure records, metrics and alerts all derive from it. */
-import type { CorrelationId, SkeinError } from '../../contracts/index.ts';
+import type { CorrelationId, SkeinError, TraceHeaders } from '../../contracts/index.ts';
 
 /** What only the handler of a turn can know, because it unwraps an envelope or chooses the code. */
 export interface TurnFacts {
@@ -33,7 +33,14 @@ export interface TurnReport extends TurnFacts {
   readonly startedAtMs: number;
   /** The time until the turn's changes were durable. */
   readonly elapsedMs: number;
-  readonly correlationId: CorrelationId | undefined;
+  readonly correlationId: CorrelationId;
+  readonly spanId: string;
+  /** Whether a step of a run has made the call. */
+  readonly isStep?: boolean | undefined;
+  /** The span that has caused the turn. `logIdsOf` and `traceIdOf` take the trace ID from it. */
+  readonly callerTrace?: TraceHeaders | undefined;
+  /** The `traceparent` of the turn that has set the reminder. */
+  readonly setBy?: string | undefined;
 }
 
 /** Receives every turn of a node. It is called on the hot path, so it must be fast and must not throw. */

@@ -2,14 +2,15 @@
  * One turn of a virtual actor. It buffers the handler's changes and side effects until they are
  * committed together.
  */
+
 import {
   type Clock,
+  causedBy,
   failure,
   type Log,
   plainCopy,
   type Random,
   type Result,
-  type TraceContext,
   valueIn,
 } from '../../contracts/index.ts';
 import type { NewEvent } from './event-feed.ts';
@@ -19,6 +20,7 @@ import { type Reminder, withReminder } from './reminders.ts';
 import type { NewReceipt } from './stored-receipts.ts';
 import { invalid, type TurnData } from './turn-data.ts';
 import type { TurnFacts } from './turn-report.ts';
+import { originOf, type TurnTrace } from './turn-trace.ts';
 import type { VirtualContext } from './virtual-actor.ts';
 import { checkAddress } from './virtual-address.ts';
 
@@ -30,7 +32,7 @@ export interface TurnOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  readonly trace: TraceContext | undefined;
+  readonly trace: TurnTrace;
   readonly data: TurnData;
   /** Settles when the changes of earlier turns are durable. */
   readonly durable: Promise<Result<void>>;
@@ -73,7 +75,8 @@ export class Turn {
   }
 
   #contextOf(options: TurnOptions): VirtualContext {
-    const { key, address, token, isHeld, clock, random, log, trace, messageId, fired } = options;
+    const { key, address, token, isHeld, clock, random, log, messageId, fired } = options;
+    const { context: trace, callerTrace } = options.trace;
     return {
       key,
       address,
@@ -83,6 +86,7 @@ export class Turn {
       random,
       log,
       trace,
+      callerTrace,
       messageId,
       deadlineMs: options.deadlineMs,
       queued: options.queued,
@@ -116,13 +120,17 @@ export class Turn {
           nonce,
           fired,
           isOptional,
+          setBy: causedBy(trace, callerTrace).traceparent,
         };
         const before = data.reminder(name);
         for (const set of valueIn(withReminder(before ? [before] : [], wanted, clock.wallMs())))
           data.setReminder(set);
       },
       cancelReminder: (name) => this.#data().cancelReminder(name),
-      listReminders: () => this.#data().reminders(),
+      listReminders: () =>
+        this.#data()
+          .reminders()
+          .map(({ setBy: _, ...reminder }) => reminder),
       publish: (type, given = null) => {
         const payload = this.#data().copy('payload', given) ?? null;
         return options.lastEvent() + this.events.push([checkType(type), payload]);
@@ -132,7 +140,8 @@ export class Turn {
         const { kind, key: receiver } = Object(to) as typeof to;
         const refused = checkAddress(kind, receiver);
         if (refused) valueIn(refused);
-        this.sends.push({ kind, key: receiver, type: checkType(type), payload, trace });
+        const origin = originOf(trace, callerTrace);
+        this.sends.push({ kind, key: receiver, type: checkType(type), payload, origin });
       },
       tell: (handle, type, given) => {
         this.#data();

@@ -13,6 +13,7 @@ import {
   type Random,
   type SkeinError,
   type TraceContext,
+  type TraceHeaders,
   type VirtualStorage,
 } from '../../contracts/index.ts';
 import type { AskResult, ProtocolOf } from '../../kernel/index.ts';
@@ -148,6 +149,11 @@ export interface VirtualContext {
    * @internal
    */
   readonly countAsFailed?: () => void;
+  /**
+   * The span that has caused this turn, if one has.
+   * @internal
+   */
+  readonly callerTrace?: TraceHeaders | undefined;
   /**
    * Adds to the report of this turn. With an `error`, the turn counts as failed.
    * @internal

@@ -408,6 +408,12 @@ const SETTINGS = {
     booleanFlag,
     'send the audit log to the OTLP endpoint for logs',
   ),
+  exportSpans: setting(
+    'node',
+    '--export-spans <which>',
+    oneOf('application', 'all', 'legacy'),
+    "spans to export: application (runs, steps, turns and their calls), all (also the runtime's own) or legacy (all, named run, step and attempt N); default application",
+  ),
   metricsHost: setting(
     'node',
     '--metrics-host <address>',

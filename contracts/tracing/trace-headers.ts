@@ -16,6 +16,12 @@ const TRACEPARENT =
 const STATE_MEMBER = /^[a-z0-9][a-z0-9_*/@-]{0,255}=[ -+\--<>-~]{1,256}$/;
 /** The sampled and the random flag. Unknown flags must not be propagated. */
 const KNOWN_FLAGS = 0b11;
+const SAMPLED = 0b1;
+/**
+ * The flags of a trace that began in Skein, which records every call and samples only on export. Incoming headers
+ * cannot have them, and outgoing ones get the sampled flag instead.
+ */
+const UNDECIDED = '81';
 
 /** Returns undefined if `traceparent` is missing or invalid. An invalid `tracestate` is dropped. */
 export function readTraceHeaders(
@@ -29,6 +35,18 @@ export function readTraceHeaders(
   const traceparent = `00-${traceId}-${spanId}-0${Number.parseInt(flags, 16) & KNOWN_FLAGS}`;
   const tracestate = typeof state === 'string' ? validState(state) : '';
   return { traceparent, ...(tracestate === '' ? {} : { tracestate }) };
+}
+
+/** Returns whether a value is a context that a node has passed on, whose flags need not be standard. */
+export function isTraceHeaders(given: unknown): given is TraceHeaders {
+  if (typeof given !== 'object' || given === null) return false;
+  const { traceparent, tracestate = '' } = given as Readonly<Record<string, unknown>>;
+  return (
+    typeof traceparent === 'string' &&
+    TRACEPARENT.exec(traceparent)?.[1] === '00' &&
+    typeof tracestate === 'string' &&
+    (tracestate === '' || validState(tracestate) !== '')
+  );
 }
 
 function validState(header: string): string {
@@ -48,11 +66,28 @@ export function traceparentFields(traceparent: string) {
   return { traceId, spanId, flags };
 }
 
-/** Returns the headers for a request that `span` makes, in the caller's trace if there is one. */
-export function traceHeadersOf(span: TraceContext, caller: TraceHeaders | undefined): TraceHeaders {
-  // Skein records every call, and decides on export only after the run has finished.
+/**
+ * Returns the context for work in Skein that `span` causes, in the caller's trace if there is one. Without one,
+ * nobody has decided yet whether the trace is exported.
+ */
+export function causedBy(
+  span: Pick<TraceContext, 'correlationId' | 'spanId'>,
+  caller: TraceHeaders | undefined,
+): TraceHeaders {
   const { traceId, flags } = caller
     ? traceparentFields(caller.traceparent)
-    : { traceId: span.correlationId, flags: '01' };
+    : { traceId: span.correlationId, flags: UNDECIDED };
   return { ...caller, traceparent: `00-${traceId}-${span.spanId}-${flags}` };
+}
+
+/** Returns the headers for a request that leaves Skein. */
+export const outgoingHeaders = (context: TraceHeaders): TraceHeaders =>
+  context.traceparent.endsWith(UNDECIDED)
+    ? { ...context, traceparent: `${context.traceparent.slice(0, -UNDECIDED.length)}01` }
+    : context;
+
+/** Returns the caller's sampling decision, or undefined if the trace began in Skein. */
+export function isSampledByCaller(traceparent: string): boolean | undefined {
+  const { flags } = traceparentFields(traceparent);
+  return flags === UNDECIDED ? undefined : (Number.parseInt(flags, 16) & SAMPLED) !== 0;
 }

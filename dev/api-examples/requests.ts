@@ -40,7 +40,8 @@ const untilState = (api: Recorder, id: string, wanted: string) =>
 const finishedRuns: Scenario = async (api) => {
   const parameters = { waitMs, 'Idempotency-Key': 'order-17' };
   const body = { ...GREETING, labels: { team: 'billing' } };
-  const { id } = await api.record('createRun', { parameters, body }, 'skill');
+  const { id, correlationId } = await api.record('createRun', { parameters, body }, 'skill');
+  await api.record('getTrace', at(correlationId));
   for (const operation of ['getRun', 'followRun', 'traceRun', 'listCalls', 'listLogs', 'getPlan'])
     await api.record(operation, at(id));
   await api.record('getRunTenant', at(id));

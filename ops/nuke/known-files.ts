@@ -28,6 +28,8 @@ export interface ManifestFolder {
 
 export type ManifestEntry = ManifestFile | ManifestFolder;
 
+const LOG_FILE = /^[\dT-]+\.jsonl$/;
+
 /** The headers that earlier releases wrote. Their files are still in existing directories. */
 const FORMER_OWN_HEAD = '# Whom this group lets into its cluster; docs/operating.md has more.';
 const FORMER_ALL_HEAD = '# Everybody who is let into the cluster. Skein writes this;';
@@ -158,7 +160,10 @@ export const DATA_DIRECTORY: readonly ManifestEntry[] = [
     file(/^(checkpoint|seen-n-[a-z2-7]{16})(\.partial)?$/, 'receipts'),
     folder(/^tile$/, 'receipts', () => [folder(/^(entries|\d+)$/, 'receipts', () => TILES)]),
   ]),
-  folder(/^logs$/, 'logs', () => [file(/^[\dT-]+\.jsonl$/, 'logs')]),
+  folder(/^logs$/, 'logs', () => [
+    file(LOG_FILE, 'logs'),
+    folder(/^spans$/, 'logs', () => [file(LOG_FILE, 'logs')]),
+  ]),
   folder(/^reports$/, 'reports', () => [
     file(new RegExp(`^[a-z-]+-${REPORT_TIME}\\.(md|json)(\\.new)?$`), 'reports'),
   ]),

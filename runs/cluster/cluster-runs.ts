@@ -15,6 +15,7 @@ import {
   type StructuredOutcome,
   success,
   unconfirmedStart,
+  withCallerTrace,
   withDetails,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
@@ -237,10 +238,13 @@ export class ClusterRuns implements RunControl {
     const { clock, random } = this.#parts.system;
     const sent = completeUpdate(given, random);
     if (!sent.ok) return sent;
+    const { callerTrace, ...update } = sent.value;
     const untilMs = clock.monotonicMs() + sent.value.timeoutMs;
     for (let leftMs = sent.value.timeoutMs; leftMs > 0; leftMs = untilMs - clock.monotonicMs()) {
       const timeoutMs = Math.ceil(Math.min(leftMs, OWNER_MS / 2));
-      const reply = await this.#steer<Json>('update', id, [name, { ...sent.value, timeoutMs }]);
+      const reply = await withCallerTrace(callerTrace, (traced) =>
+        this.#steer<Json>('update', id, [name, { ...update, ...traced, timeoutMs }]),
+      );
       if (!isUnanswered(reply)) return reply;
     }
     return unanswered(id, sent.value);

@@ -2,7 +2,9 @@
  * Creates the children of a run in small portions, and holds them back while their tenant is at a quota.
  * A child's ID is recorded before the child is created, so a crash never starts it twice.
  */
+
 import type { Result, RunId, SkeinError } from '../../contracts/index.ts';
+import { traceOfStep } from '../history/run-trace.ts';
 import { childDefinition } from '../workflow/definition.ts';
 import type { LiveCall } from './live-step.ts';
 import { SUSPEND_MIN_MS } from './plan-waits.ts';
@@ -105,7 +107,16 @@ export class ChildStarts {
     const run = this.#run;
     const runId = recorded ?? run.args.related.newRunId(run.args.runId);
     const { skill, wanted, input, child: { name = skill.manifest.name, isDetached } = {} } = call;
-    const definition = childDefinition(run.args, { runId, name, wanted, skill, input, isDetached });
+    const step = traceOfStep(run.args.context, call.step.id);
+    const definition = childDefinition(run.args, {
+      runId,
+      name,
+      wanted,
+      skill,
+      input,
+      isDetached,
+      step,
+    });
     if (!definition.ok) return run.completeCall(call.live, call.call, definition);
     const detached = isDetached ? { isDetached } : {};
     const wait = { kind: 'child', run: runId, untilMs: null, ...detached } as const;

@@ -181,8 +181,11 @@ export class ExternalEvents {
     void peers?.()?.withdraw(runId);
     if (record) this.#parts.onFailed(record);
     const run = handles.get(runId);
+    const { traceparent } = started ?? {};
+    const callerTrace = traceparent === undefined ? undefined : { traceparent };
+    if (run) run.callerTrace = callerTrace;
     if (run) handles.finish(run, outcome);
-    else logFailure(system.log, outcome, started?.tenant);
+    else logFailure(system.log, outcome, { tenant: started?.tenant, callerTrace });
     return success(undefined);
   }
 }

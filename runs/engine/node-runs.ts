@@ -70,7 +70,7 @@ export interface NodeRunsParts
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
   readonly contents: Contents;
   /** Stores the spans of a run. */
-  readonly traces?: Pick<StoredTraces, 'add'>;
+  readonly traces?: Pick<StoredTraces, 'add' | 'executing'>;
   /** Returns why the node cannot work at present. Its runs then stay queued. */
   readonly fault?: () => SkeinError | undefined;
   /** Aborts the in-flight calls of a run. */
@@ -155,7 +155,9 @@ export class NodeRuns {
       locks,
       isQueued: (runId) => this.#queue.isQueued(runId),
       onFailed: (record) => {
-        this.#queue.delete(record.started.runId);
+        const { runId, context } = record.started;
+        this.#queue.delete(runId);
+        if (context) parts.traces?.add(context.correlationId, true, runId);
         this.related.ended(record);
       },
     });
@@ -469,6 +471,7 @@ export class NodeRuns {
     const version = withDeploymentLabel({}, definition.skills)[DEPLOYMENT_LABEL];
     run.names = { tenant, workflow: definition.plan.plan, version };
     run.isWorkflow = definition.workflow !== undefined;
+    run.callerTrace = definition.callerTrace;
     // The run's previous actor keeps its name until the supervisor has handled its exit.
     const name = `${runId}.${++this.#actorsStarted}`;
     let ref: RefOf<typeof runActor>;
@@ -483,6 +486,7 @@ export class NodeRuns {
       return this.handles.reject(run, thrown);
     }
     run.ref = ref;
+    if (context) this.#parts.traces?.executing(context.correlationId, runId);
     const options = { timeoutMs: INCARNATION_MS_MAX, ...(context ? { trace: context } : {}) };
     const asked = system.ask(ref, 'start', undefined, options);
     run.done = asked;

@@ -152,7 +152,7 @@ export class RelatedRuns implements RunRelations {
     trace?: Pick<NewRun, 'context'> & Pick<NewRun['definition'], 'correlationId'>,
   ): Promise<Result<void>> {
     const { system, record, enqueue } = this.#parts;
-    const { correlationId, context } = trace ?? beginTrace(system, run.runId);
+    const { correlationId, context } = trace ?? beginTrace(system, run.runId, run);
     const definition = { ...run, correlationId };
     const recorded = await record({ definition, context, hasChosenId: false }, events);
     if (!recorded.ok) return recorded;

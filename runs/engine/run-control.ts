@@ -9,6 +9,7 @@ import type {
   RunId,
   StructuredOutcome,
   TenantId,
+  TraceHeaders,
 } from '../../contracts/index.ts';
 
 import type { RunEvent } from '../history/events.ts';
@@ -78,7 +79,13 @@ export interface RunControl {
   readonly signal: (
     run: string,
     name: string,
-    sent: { readonly by: string; readonly value?: Json; readonly idempotencyKey?: string },
+    sent: {
+      readonly by: string;
+      readonly value?: Json;
+      readonly idempotencyKey?: string;
+      /** The W3C Trace Context of the sender, to which the run's trace links. */
+      readonly callerTrace?: TraceHeaders | undefined;
+    },
   ) => Promise<Result<void>>;
   /**
    * Calls a handler that a workflow has registered with `ctx.on`, and resolves to its result.
@@ -158,6 +165,8 @@ export interface SentUpdate {
   readonly idempotencyKey?: string;
   /** How long to wait for the reply. Default 30,000. */
   readonly timeoutMs?: number;
+  /** The W3C Trace Context of the sender, to which the run's trace links. */
+  readonly callerTrace?: TraceHeaders | undefined;
 }
 
 /** The result of `RunControl.upgrade`. */

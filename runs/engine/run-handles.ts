@@ -8,6 +8,8 @@ import {
   type StructuredOutcome,
   skeinError,
   type TenantId,
+  type TraceHeaders,
+  traceIdOf,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import { isStreamOnly, type RunEvent } from '../history/events.ts';
@@ -28,6 +30,8 @@ export interface RunHandle {
   isWorkflow?: boolean;
   /** Set once an actor has executed the run. */
   names?: RunNames;
+  /** The trace that the run continues. It is set before the run finishes. */
+  callerTrace?: TraceHeaders | undefined;
   /** Settles when the run's current actor has finished. */
   done: Promise<unknown>;
   /** The run's actor. Undefined while the run is suspended. */
@@ -37,7 +41,8 @@ export interface RunHandle {
 /** Receives the events and outcomes of runs, for metrics. */
 export interface RunCounter {
   readonly event: (event: RunEvent) => void;
-  readonly outcome: (outcome: StructuredOutcome) => void;
+  /** `traceId` defaults to the correlation ID. */
+  readonly outcome: (outcome: StructuredOutcome, traceId?: string) => void;
   /** Receives the time for which a run has waited for its turn. */
   readonly queued: (queuedMs: number) => void;
 }
@@ -111,11 +116,11 @@ export class RunHandles {
   /** Resolves the waiting callers with the run's outcome. */
   finish(run: RunHandle, outcome: StructuredOutcome): void {
     const { system, effects, counter } = this.#parts;
-    const { runId, tenant } = run;
+    const { runId, tenant, callerTrace } = run;
     this.#runs.delete(runId);
-    counter?.outcome(outcome);
+    counter?.outcome(outcome, traceIdOf({ correlationId: outcome.correlationId, callerTrace }));
+    if (!outcome.ok) logFailure(system.log, outcome, run);
     if (run.names) this.#parts.work?.run(run.names, outcome);
-    if (!outcome.ok) logFailure(system.log, outcome, tenant);
     if (effects) system.tell(effects, 'runEnded', { tenant, run: runId, hasFailed: !outcome.ok });
     run.outcome.resolve(outcome);
   }

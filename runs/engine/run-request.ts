@@ -11,18 +11,23 @@ import {
   closed,
   DEFAULT_TENANT,
   failure,
+  inTraceOfCaller,
   isRunId,
   type Json,
   keepEncoded,
   type Log,
+  logIdsOf,
   newCorrelationId,
   plainCopy,
   type Result,
   type RunId,
+  readTraceHeaders,
   type SkeinError,
   type StructuredOutcome,
   skeinError,
   success,
+  type TracedWork,
+  type TraceHeaders,
   whyFailed,
 } from '../../contracts/index.ts';
 import {
@@ -160,7 +165,7 @@ function grantsGiven(grants: Parameters<typeof grantsFrom>[0] & object): Capabil
 
 /**
  * Starts the trace of a new run. Returns its correlation ID and, if tracing is on, the context for
- * all its spans.
+ * all its spans. `request` is the run's definition, or its request, which need not be valid.
  */
 export function beginTrace(
   { clock, random }: Pick<ActorSystem, 'clock' | 'random'>,
@@ -175,8 +180,12 @@ export function beginTrace(
   const context = traceOf(span);
   const isTraced = !/^0+$/.test(context.correlationId);
   const own = isTraced ? context.correlationId : newCorrelationId(random);
-  const correlationId = correlationIdIn(request) ?? own;
+  const correlationId = correlationIdIn(request) ?? inTraceOfCaller(own, callerTraceIn(request));
   return { span, correlationId, context: isTraced ? { ...context, correlationId } : undefined };
+}
+
+function callerTraceIn(request: unknown): TraceHeaders | undefined {
+  return readTraceHeaders({ traceparent: textIn(() => Object(request).callerTrace?.traceparent) });
 }
 
 /** Returns the correlation ID that the requesting peer cluster sent. */
@@ -217,10 +226,14 @@ export const PARENT_ENDED: SkeinError = skeinError('RUN_CANCELLED', {
 export function logFailure(
   log: Log,
   outcome: Extract<StructuredOutcome, { ok: false }>,
-  tenant: string | undefined,
+  {
+    tenant,
+    callerTrace,
+  }: Pick<TracedWork, 'callerTrace'> & { readonly tenant: string | undefined },
 ): void {
   const { runId: run, correlationId, step, error } = outcome;
-  const facts = { run, correlationId, tenant, ...(step === undefined ? {} : { step }) };
+  const ids = logIdsOf({ correlationId, callerTrace });
+  const facts = { run, ...ids, tenant, ...(step === undefined ? {} : { step }) };
   const message = error.code === 'RUN_CANCELLED' ? 'run cancelled' : 'run failed';
   log.warn(message, { ...facts, code: error.code, error: whyFailed(outcome) });
 }
@@ -238,7 +251,8 @@ export function logRejection(
   const tenant = textIn(() => Object(request).tenant) ?? DEFAULT_TENANT;
   const { correlationId, error } = outcome;
   const facts = { schedule, correlationId, tenant, code: error.code, error: whyFailed(outcome) };
-  if (schedule === undefined) logFailure(log, outcome, tenant);
+  if (schedule === undefined)
+    logFailure(log, outcome, { tenant, callerTrace: callerTraceIn(request) });
   else log.warn('schedule could not start its run', facts);
 }
 

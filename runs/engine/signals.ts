@@ -10,6 +10,7 @@ import {
   keyReused,
   LIMITS,
   type Result,
+  readTraceHeaders,
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
@@ -49,11 +50,13 @@ export function signalOf(
   const { by, value = null, idempotencyKey: key } = sent;
   const storable = checkedCanonicalJson(value, 'value');
   if (!storable.ok) return storable;
-  if (key === undefined) return success({ name, by, value });
+  const { traceparent } = readTraceHeaders(sent.callerTrace) ?? {};
+  const signal = { name, by, value, ...(traceparent && { traceparent }) };
+  if (key === undefined) return success(signal);
   const request = kind.isUpdate ? [name, value, 'update'] : [name, value];
   const text = checkIdempotencyKey(key) ?? checkedCanonicalJson(request, 'name');
   return text.ok
-    ? success({ name, by, value, ...kind, idempotency: { key, hash: hashOf(text.value) } })
+    ? success({ ...signal, ...kind, idempotency: { key, hash: hashOf(text.value) } })
     : text;
 }
 

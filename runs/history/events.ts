@@ -293,6 +293,8 @@ export type RunEvent =
       readonly idempotency?: Idempotency;
       /** The sender waits for the reply of a handler. An update always has a key. */
       readonly isUpdate?: true;
+      /** The W3C `traceparent` of the sender. */
+      readonly traceparent?: string;
     }
   /**
    * An `ApprovalEvent` of an approval that the run requested. It is recorded so that any node can

@@ -1,6 +1,7 @@
 /** Translates a filter of runs into SQL. */
 
 import type { SQLInputValue } from 'node:sqlite';
+import { traceKeyOf } from '../../contracts/index.ts';
 import {
   FIRST_LABEL,
   FORK_LABEL,
@@ -87,6 +88,13 @@ const idStartsWith = (prefix: string): Condition => [
   `${prefix}~`,
 ];
 
+const isInTrace = (traceId: string): Condition => [
+  'correlation = ? OR (correlation >= ? AND correlation < ?)',
+  traceId,
+  traceKeyOf(traceId),
+  `${traceKeyOf(traceId)}~`,
+];
+
 function isCreatedBy(runs: readonly string[]): Condition {
   const columns = ['first_run', 'parent_run', runInLabel(FORK_LABEL)];
   const sql = columns.map((column) => `${column} IN (SELECT value FROM json_each(?))`);
@@ -101,12 +109,13 @@ export function sourceOf(selection: RunSelection): RunSource {
   const ofTenant: Condition | false = tenant !== undefined && ['tenant = ?', tenant];
   const ordered = isUnsucceeded ? 'newest_unsucceeded' : ofTenant ? 'newest_of_tenant' : 'newest';
   const part = planPartIn(plan);
-  const { prefix } = selection;
+  const { prefix, traceId } = selection;
   const hasPrefix = prefix !== undefined && idStartsWith(prefix);
   const isById = of !== undefined || isSelective(prefix);
   const indexed = allOf(
     of && ['run IN (SELECT value FROM json_each(?))', JSON.stringify(of)],
     isById && hasPrefix,
+    traceId !== undefined && isInTrace(traceId),
     isUnsucceeded ? [UNSUCCEEDED] : ofTenant,
   );
   const matching = allOf(
@@ -130,5 +139,6 @@ export function sourceOf(selection: RunSelection): RunSource {
       ],
     skill !== undefined && ['EXISTS (SELECT 1 FROM json_each(skills) WHERE value = ?)', skill],
   );
-  return { index: isById ? 'sqlite_autoindex_runs_1' : ordered, indexed, matching };
+  const index = traceId === undefined ? ordered : 'correlations';
+  return { index: isById ? 'sqlite_autoindex_runs_1' : index, indexed, matching };
 }

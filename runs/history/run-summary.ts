@@ -75,6 +75,8 @@ export interface RunSelection {
   readonly createdBy?: readonly string[];
   /** Selects the runs whose ID starts with this text, such as `run-8471ce`. */
   readonly prefix?: string;
+  /** Selects the runs in the trace with this W3C trace ID. */
+  readonly traceId?: string;
 }
 
 /** Selects one page of a list of runs. */

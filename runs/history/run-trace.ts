@@ -12,7 +12,7 @@ import {
   type SkeinError,
   type TraceContext,
 } from '../../contracts/index.ts';
-import { CALLER_TRACE, type SpanRecord } from '../../telemetry/index.ts';
+import { CALLER_TRACE, LINK, type SpanRecord } from '../../telemetry/index.ts';
 import type { Wait } from '../engine/plan-waits.ts';
 import type { RunEvent, RunStarted } from './events.ts';
 
@@ -33,6 +33,12 @@ const spanId = (run: Pick<TraceContext, 'correlationId'> & { spanId?: string }, 
 
 const under = (run: TraceContext | undefined, key: string): TraceContext | undefined =>
   run && { ...run, spanId: spanId(run, key) };
+
+/** Returns the trace context of a step. `run` is the context of its run. */
+export const traceOfStep = (
+  run: TraceContext | undefined,
+  step: string,
+): TraceContext | undefined => under(run, stepKey(step));
 
 /** Returns the trace context for the messages of an attempt. `run` is the context of its run. */
 export const traceOfAttempt = (
@@ -72,6 +78,7 @@ class RunSpans {
   #isReleased = false;
   #last: { readonly type: RunEvent['type']; readonly atMs: number };
   #waits = 0;
+  #signals = 0;
 
   constructor(run: RunStarted, atMs: number) {
     this.#run = run;
@@ -92,7 +99,8 @@ class RunSpans {
   take(event: RunEvent, atMs: number): void {
     switch (event.type) {
       case 'step.started': {
-        const via = event.command && { 'skein.via': event.command.via };
+        const { command } = event;
+        const via = command && { 'skein.via': command.via, 'skein.target': command.target };
         const attributes = { 'skein.step': event.step, 'skein.calls': event.calls, ...via };
         this.#begin(stepKey(event.step), 'run', atMs, { name: `step ${event.step}`, attributes });
         break;
@@ -148,6 +156,14 @@ class RunSpans {
       case 'step.failed':
         this.#failStep(event, atMs);
         break;
+      case 'workflow.routed': {
+        const step = this.#spans.get(stepKey(event.step));
+        if (step) step.attributes['skein.via'] = event.via;
+        break;
+      }
+      case 'run.signalled':
+        this.#signal(event, atMs);
+        break;
       case 'workflow.waiting':
         if (event.signals.length > 0)
           this.#wait(undefined, atMs, `for the signal ${event.signals.join(' or ')}`);
@@ -170,6 +186,16 @@ class RunSpans {
       else if ('skein.via' in span.attributes) span.attributes['skein.abandoned'] = true;
     }
     return [...this.#spans.values()];
+  }
+
+  /** A signal has a span only to link the run to the trace of its sender. */
+  #signal(event: Extract<RunEvent, { type: 'run.signalled' }>, atMs: number): void {
+    const { name, isUpdate, traceparent } = event;
+    if (traceparent === undefined) return;
+    const [key, trigger] = [`signal/${++this.#signals}`, isUpdate ? 'update' : 'signal'];
+    const attributes = { [LINK]: traceparent, 'skein.trigger': trigger };
+    this.#begin(key, 'run', atMs, { name: `${trigger} ${name}`, attributes });
+    this.#end(key, atMs);
   }
 
   #failStep({ step, error }: Extract<RunEvent, { type: 'step.failed' }>, atMs: number): void {

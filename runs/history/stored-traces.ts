@@ -3,20 +3,24 @@
  * written to the journal of the node that executed it. They are deleted together with its event
  * history.
  */
+
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { RunId } from '../../contracts/index.ts';
 import {
+  type Clock,
   type CorrelationId,
   type Journal,
   type JournalEvent,
   type Json,
   type Log,
+  type RecordedEvent,
   reasonOf,
   type Timers,
 } from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { readRun } from './load-run.ts';
+import { OpenTraces } from './open-traces.ts';
 import type { RunTable } from './run-table.ts';
 import { spansOfRun } from './run-trace.ts';
 
@@ -24,7 +28,13 @@ export const traceStream = (correlationId: CorrelationId): string => `trace/${co
 
 /** The type of the event that marks a trace's run as finished. */
 export const TRACE_ENDED = 'trace.ended';
+/** The type of the event after which the finished spans of an open run are exported. */
+export const TRACE_PROGRESSED = 'trace.progressed';
 const SPANS = 'trace.spans';
+
+/** Returns the time up to which an event of one of these two types has the spans of a history exported. */
+export const exportedUntil = ({ body, atMs }: RecordedEvent): number =>
+  typeof body === 'number' ? body : atMs;
 
 /**
  * A run's last spans end shortly after it does. The delay also batches runs that finish together.
@@ -40,6 +50,8 @@ export interface StoredTracesParts {
   readonly journal: Journal;
   readonly timers: Timers;
   readonly log: Log;
+  /** Set if traces are exported. */
+  readonly exportClock?: Clock | undefined;
   /** Also stores spans with their run in the cluster. It is not waited for, because the cluster may be unreachable. */
   readonly share?: ((runId: RunId, spans: readonly JournalEvent[]) => void) | undefined;
   /**
@@ -53,6 +65,7 @@ export interface StoredTracesParts {
 interface Due {
   readonly isOver: boolean;
   readonly runId: RunId | undefined;
+  readonly progressedMs?: number | undefined;
 }
 
 /** Writes traces to the journal. */
@@ -62,16 +75,38 @@ export class StoredTraces {
   readonly #due = new Map<CorrelationId, Due>();
   /** The traces whose spans may have left memory without having reached the journal. */
   readonly #inTransit = new Map<string, Promise<void>>();
+  readonly #open: OpenTraces | undefined;
   #writing: Promise<void> = Promise.resolve();
 
   constructor(parts: StoredTracesParts) {
+    const { exportClock: clock, timers } = parts;
     this.#parts = parts;
+    const onProgress = (id: CorrelationId, runId: RunId, progressedMs: number): void =>
+      this.#schedule(id, { isOver: false, runId, progressedMs });
+    this.#open = clock && new OpenTraces({ clock, timers, onProgress });
+  }
+
+  /** Notes that a run has started or resumed. */
+  executing(correlationId: CorrelationId, runId: RunId): void {
+    this.#open?.executing(correlationId, runId);
   }
 
   /** Schedules the trace of a run that has finished or suspended to be written. */
   add(correlationId: CorrelationId, isOver: boolean, runId?: RunId): void {
+    if (isOver) this.#open?.finished(correlationId);
+    else this.#open?.suspended(correlationId);
+    this.#schedule(correlationId, { ...this.#due.get(correlationId), isOver, runId });
+  }
+
+  /** Writes what is left, when the node's runs have stopped. */
+  close(): Promise<void> {
+    this.#open?.close();
+    return this.settle();
+  }
+
+  #schedule(correlationId: CorrelationId, due: Due): void {
     if (this.#due.size === 0) this.#parts.timers.after(AFTER_MS, () => void this.settle());
-    this.#due.set(correlationId, { isOver, runId });
+    this.#due.set(correlationId, due);
   }
 
   /** Settles when all scheduled traces are written. */
@@ -109,7 +144,7 @@ export class StoredTraces {
 
   async #write(
     correlationId: CorrelationId,
-    { isOver, runId }: Due,
+    { isOver, runId, progressedMs }: Due,
     all: readonly SpanRecord[],
   ): Promise<void> {
     const { journal, log, share } = this.#parts;
@@ -123,6 +158,8 @@ export class StoredTraces {
     );
     if (runId && events.length > 0) share?.(runId, [...events]);
     if (isOver) events.push({ type: TRACE_ENDED, body: null });
+    else if (progressedMs !== undefined)
+      events.push({ type: TRACE_PROGRESSED, body: progressedMs });
     if (events.length === 0) return;
     const written = await journal.append(traceStream(correlationId), events);
     // The run itself is still recorded in its event history.
@@ -174,9 +211,9 @@ export async function spanEventsIn(
     : [];
 }
 
-/** Unpacks the spans of such events. */
+/** Unpacks the spans in the events of a trace. */
 export const spansIn = (events: readonly JournalEvent[]): readonly SpanRecord[] =>
-  events.flatMap(({ body }) => unpacked(body));
+  events.flatMap(({ type, body }) => (type === SPANS ? unpacked(body) : []));
 
 const unpacked = (body: Json): readonly SpanRecord[] =>
   JSON.parse(zstdDecompressSync(Buffer.from(body as string, 'base64')).toString());

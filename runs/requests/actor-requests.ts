@@ -1,6 +1,6 @@
 /** Delivers the calls of `ctx.runs` that an actor's outbox holds. */
 import type { ContractTerms, RunMessage } from '../../actors/index.ts';
-import { failure, type Result, success, type TenantId } from '../../contracts/index.ts';
+import { failure, logIdsOf, type Result, success, type TenantId } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import { type DeploymentLookup, findByName } from '../engine/deployment-lookup.ts';
@@ -36,12 +36,12 @@ export async function deliverFromActor(
   const { error } = sent;
   // The policy of a stopping node denies everything.
   if (isDelay(error) || WAITS.has(error.code) || parts.stopping.aborted) return sent;
-  const { request, sender } = message;
+  const { request, sender, callerTrace } = message;
   parts.system.log.error(`ctx.runs.${request.action} of an actor was refused`, {
     actor: sender.by,
     skill: sender.skill,
     tenant: sender.tenant,
-    correlationId: sender.correlationId,
+    ...logIdsOf({ correlationId: sender.correlationId, callerTrace }),
     to: request.action === 'start' ? request.workflow : request.run,
     ...(request.action === 'signal' && { signal: request.name }),
     code: error.code,
@@ -57,6 +57,7 @@ async function send(
   const sending: Sending = {
     system,
     sender,
+    callerTrace,
     calls: workflows.calls,
     abort: stopping,
     deliver: async (delivery) =>
@@ -77,7 +78,6 @@ async function send(
     code: code.value,
     terms: terms(sender.tenant, { deployment: code.value.deployment ?? deployment }),
     folder: process.cwd(),
-    callerTrace,
   };
   return sendStart(request, basis, sending);
 }

@@ -1,6 +1,13 @@
 /** The requests that the owner of a run, or of a business key, carries out once however often they arrive. */
 import { hash } from 'node:crypto';
-import type { Json, Result, RunId, StructuredOutcome, TenantId } from '../../contracts/index.ts';
+import type {
+  Json,
+  Result,
+  RunId,
+  StructuredOutcome,
+  TenantId,
+  TraceHeaders,
+} from '../../contracts/index.ts';
 import { runIdBeside } from '../engine/colocated-run-id.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import type { RunEvent } from '../history/events.ts';
@@ -8,6 +15,7 @@ import type { RunEvent } from '../history/events.ts';
 export interface NamedSignal {
   readonly name: string;
   readonly value?: Json;
+  readonly callerTrace?: TraceHeaders | undefined;
 }
 
 export interface Envelope {
@@ -75,5 +83,6 @@ export function startDelivery(
     key === undefined ? idOf('start', tenant, idempotencyKey) : idOfKey(tenant, plan.plan, key);
   const runId = key === undefined ? run : keyedRunId(run, idempotencyKey);
   const start = { definition: { ...definition, runId }, context, hasChosenId: true };
-  return { ...request, action: 'start', tenant, run, start };
+  const signal = request.signal && { ...request.signal, callerTrace: definition.callerTrace };
+  return { ...request, signal, action: 'start', tenant, run, start };
 }

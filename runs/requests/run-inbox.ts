@@ -54,8 +54,8 @@ const isEnd = ({ code }: SkeinError): boolean =>
 const isDeleted = (found: Result<unknown>): boolean =>
   !found.ok && found.error.code === 'RUN_NOT_FOUND';
 
-const signalIn = ({ by, idempotencyKey }: Envelope, { name, value }: NamedSignal) =>
-  signalOf(name, { by, value, idempotencyKey });
+const signalIn = ({ by, idempotencyKey }: Envelope, { name, value, callerTrace }: NamedSignal) =>
+  signalOf(name, { by, value, idempotencyKey, callerTrace });
 
 export class RunInbox {
   readonly #parts: RunInboxParts;

@@ -3,7 +3,7 @@
  * socket derives its routes from them, nodes their requests to a run's owner, and HTTP its calls and bodies.
  */
 import Type, { type Static, type TObject, type TProperties, type TSchema } from 'typebox';
-import { PlanSchema } from '../../contracts/schemas.ts';
+import { PlanSchema, TraceHeadersSchema } from '../../contracts/schemas.ts';
 import { HALT_TEXT_MAX } from '../../sandbox/index.ts';
 import type { RunControl } from '../engine/run-control.ts';
 
@@ -34,6 +34,7 @@ const by = Type.String({ minLength: 1, maxLength: HALT_TEXT_MAX });
 const name = (...examples: string[]) => Type.String({ minLength: 1, maxLength: 200, examples });
 const value = Type.Optional(Type.Unknown({ description: 'Any JSON.' }));
 const idempotencyKey = Type.Optional(Type.String());
+const callerTrace = Type.Optional(TraceHeadersSchema);
 const flag = (description: string) => Type.Optional(Type.Boolean({ description }));
 const newCode = flag('Uses the current code of the workflow and of its skills.');
 const skills = flag('An alias of `newCode`.');
@@ -51,13 +52,13 @@ export const RUN_OPERATIONS = {
     method: 'signal',
     access: 'keyed',
     args: { name: name() },
-    options: { by, value, idempotencyKey },
+    options: { by, value, idempotencyKey, callerTrace },
   },
   update: {
     method: 'update',
     access: 'keyed',
     args: { name: name('add') },
-    options: { by, value, idempotencyKey, timeoutMs: Type.Optional(Type.Integer()) },
+    options: { by, value, idempotencyKey, callerTrace, timeoutMs: Type.Optional(Type.Integer()) },
   },
   retry: {
     method: 'retry',

@@ -22,8 +22,7 @@ import { STARTED_BY_LABEL, tighter, workflowPlan } from '../workflow/definition.
 import { type Delivered, type Delivery, idOfKey, startDelivery } from './delivery.ts';
 
 /** The code of a new run, and what the run takes over from its sender. */
-export interface StartBasis
-  extends Pick<RunDefinition, 'terms' | 'folder' | 'workDir' | 'callerTrace'> {
+export interface StartBasis extends Pick<RunDefinition, 'terms' | 'folder' | 'workDir'> {
   readonly name: string;
   readonly wanted: string;
   readonly code: SkillPackage;
@@ -32,7 +31,7 @@ export interface StartBasis
   readonly budget?: RunDefinition['plan']['budget'];
 }
 
-export interface Sending {
+export interface Sending extends Pick<RunDefinition, 'callerTrace'> {
   readonly system: ActorSystem;
   readonly calls: WorkflowParts['calls'];
   readonly sender: RunsSender;
@@ -69,16 +68,21 @@ export async function sendStart(
   basis: StartBasis,
   sending: Sending,
 ): Promise<Result<Delivered>> {
-  const { system, sender, deliver } = sending;
+  const { system, sender, deliver, callerTrace } = sending;
   const { key, signal } = request.options ?? {};
   const definition = definitionOf(request, basis, sender);
   if (!definition.ok) return definition;
   const allowed = await authorize(request, { workflow: basis.name, key }, sending);
   if (!allowed.ok) return allowed;
-  const { correlationId, context } = beginTrace(system);
+  const { correlationId, context } = beginTrace(system, undefined, { callerTrace });
   const { nonce: senderNonce } = sending;
   const run = {
-    definition: { ...definition.value, correlationId, ...(senderNonce && { senderNonce }) },
+    definition: {
+      ...definition.value,
+      correlationId,
+      callerTrace,
+      ...(senderNonce && { senderNonce }),
+    },
     context,
   };
   // The new run's ID, and so its idempotency keys, must be the same if a restore has lost its sender.
@@ -92,7 +96,7 @@ export async function sendToRun(
   request: Exclude<RunsRequest, StartRequest>,
   sending: Sending,
 ): Promise<Result<Delivered>> {
-  const { sender, deliver } = sending;
+  const { sender, deliver, callerTrace } = sending;
   const { tenant } = sender;
   const { run: to } = request;
   const [run, key] = typeof to === 'string' ? [to] : [idOfKey(tenant, to.workflow, to.key), to.key];
@@ -104,7 +108,7 @@ export async function sendToRun(
   if (!allowed.ok) return allowed;
   if (request.action === 'cancel') return deliver({ ...envelope, action: 'cancel' });
   const { name, value = null } = request;
-  return deliver({ ...envelope, action: 'signal', signal: { name, value } });
+  return deliver({ ...envelope, action: 'signal', signal: { name, value, callerTrace } });
 }
 
 /** A signal-with-start needs the permits of both actions. */
@@ -136,7 +140,6 @@ function definitionOf(
     terms: { origin: _, offers: __, ...terms },
     folder,
     workDir,
-    callerTrace,
   }: StartBasis,
   { tenant, by }: RunsSender,
 ): Result<Omit<RunDefinition, 'runId' | 'correlationId'>> {
@@ -152,7 +155,6 @@ function definitionOf(
     terms,
     folder,
     workDir,
-    callerTrace,
     workflow: name,
     plan: workflowPlan(name, wanted, {
       flow: workflow.flow,

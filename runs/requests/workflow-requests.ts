@@ -1,6 +1,7 @@
 /** Executes the steps that `ctx.runs` issues in a workflow. */
 import type { LocalCall } from '../../actors/index.ts';
 import {
+  causedBy,
   failure,
   type Json,
   type Result,
@@ -55,7 +56,6 @@ export function requestOfWorkflow(
     terms: args.terms,
     folder: args.folder,
     workDir: args.workDir,
-    callerTrace: args.callerTrace,
   };
   return success(async (call) => {
     const start = {
@@ -92,6 +92,7 @@ function sendingOf(call: LocalCall, run: RunContext): Sending {
       task,
       correlationId,
     },
+    callerTrace: call.trace ? causedBy(call.trace, call.callerTrace) : call.callerTrace,
     nonce: run.record.started.nonce,
     abort: call.abort.signal,
     deliver: (delivery) => deliverPatiently(delivery, call, run),

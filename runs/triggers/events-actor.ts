@@ -13,6 +13,7 @@ import {
   LIMITS,
   type PublishedEvent,
   type TenantId,
+  type TraceHeaders,
   tenantOverload,
   valueIn,
   type WebhookDelivery,
@@ -41,6 +42,8 @@ type Attempt = { readonly workflow: string; readonly error: StartError | null };
 export interface AcceptedEvent extends NewEvent {
   /** The `NAME@VERSION` that had each subscriber when the event was accepted. Release 454d930a does not set it. */
   readonly acceptedBy?: readonly (readonly [workflow: string, deployment: string])[];
+  /** The trace of the publisher, which the runs continue. */
+  readonly callerTrace?: TraceHeaders;
 }
 
 interface WaitingEvent extends Omit<AcceptedEvent, 'payload'> {
@@ -139,6 +142,7 @@ export function startSubscribers(
             input,
             labels,
             startByMs,
+            callerTrace: event.callerTrace,
             causedAtMs: event.acceptedAtMs,
             route,
           },

@@ -12,6 +12,7 @@ import {
   success,
   type TenantId,
   type Timers,
+  type TraceHeaders,
   within,
 } from '../../contracts/index.ts';
 import { refuseReservedLabels } from '../../contracts/schemas.ts';
@@ -56,6 +57,7 @@ interface TriggeredRun {
   readonly input: Json | undefined;
   readonly labels: Readonly<Record<string, string>>;
   readonly startByMs?: number | undefined;
+  readonly callerTrace?: TraceHeaders | undefined;
   /** Set if the caller retries. It tells this cause from an equal one of a deleted tenant with the same name. */
   readonly causedAtMs: number | undefined;
   /** Chooses the code at each attempt. By default, it is the serving version of `workflow`. */
@@ -99,7 +101,17 @@ const LATE_ATTEMPTS_MAX = 100_000;
 
 /** Returns null once the run exists, or why it may not. */
 export async function startOnce(
-  { runId, tenant, workflow, input, labels, startByMs, causedAtMs, route }: TriggeredRun,
+  {
+    runId,
+    tenant,
+    workflow,
+    input,
+    labels,
+    startByMs,
+    callerTrace,
+    causedAtMs,
+    route,
+  }: TriggeredRun,
   { node, timers, limitsOf, refusal }: TriggerParts,
   waitMs: number = START_MS,
 ): Promise<StartError | null> {
@@ -111,7 +123,19 @@ export async function startOnce(
     const { workflow: skill, deployment } = routed.value;
     const target = { kind: 'skill', skill, ...(deployment && { deployment }) } as const;
     const profile = limitsOf(tenant);
-    return beginRun({ target, runId, tenant, input, labels, startByMs, profile }, node);
+    return beginRun(
+      {
+        target,
+        runId,
+        tenant,
+        input,
+        labels,
+        startByMs,
+        profile,
+        ...(callerTrace && { callerTrace }),
+      },
+      node,
+    );
   };
   const attempt = async (): Attempt => {
     const error = refusal(tenant)?.error ?? (await begin());

@@ -5,6 +5,7 @@ import {
   isOutage,
   type Json,
   LIMITS,
+  logIdsOf,
   type Result,
   type SkeinError,
   type SkillPackage,
@@ -370,11 +371,10 @@ export class CommandSteps {
   /** The caller of an embedded node may only be awaiting the outcome, so the log says why none comes. */
   #pause(by: string, spent: SkeinError): void {
     const { args, system } = this.#run;
-    const { runId: run, correlationId, tenant } = args;
     system.log.error('the run is paused', {
-      run,
-      correlationId,
-      tenant,
+      run: args.runId,
+      ...logIdsOf(args),
+      tenant: args.tenant,
       code: spent.code,
       error: spent.message,
     });

@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import {
   type Budget,
   CODE_LABEL,
+  causedBy,
   DEPLOYMENT_LABEL,
   failure,
   type Json,
@@ -12,6 +13,7 @@ import {
   type RunId,
   type SkillPackage,
   success,
+  type TraceContext,
 } from '../../contracts/index.ts';
 import type { RelatedDefinition, RunDefinition } from '../engine/run-args.ts';
 
@@ -95,6 +97,8 @@ export interface Child {
   readonly skill: SkillPackage;
   readonly input: Json;
   readonly isDetached?: boolean | undefined;
+  /** The parent's step that starts it, unless tracing is off. */
+  readonly step?: TraceContext | undefined;
 }
 
 /**
@@ -113,7 +117,7 @@ export function childDefinition(
     callerTrace,
     awaitedBy = [],
   }: RunDefinition,
-  { runId, name, wanted, skill, input, isDetached }: Child,
+  { runId, name, wanted, skill, input, isDetached, step }: Child,
 ): Result<RelatedDefinition> {
   const depth = Number(plan.labels?.[DEPTH_LABEL] ?? 0) + 1;
   if (depth > LIMITS.workflowDepth) {
@@ -138,7 +142,7 @@ export function childDefinition(
     input,
     workflow: name,
     terms: inherited,
-    callerTrace,
+    callerTrace: step ? causedBy(step, callerTrace) : callerTrace,
     awaitedBy: isDetached ? [] : [...awaitedBy, ...holders],
     plan: workflowPlan(name, wanted, { ...skill.manifest.workflow, budget, labels }),
     skills: new Map([...(skill.manifest.workflow?.uses ? paths : []), [wanted, skill]]),

@@ -35,6 +35,7 @@ export function completeUpdate(sent: SentUpdate, random: Random): Result<Complet
     value = null,
     idempotencyKey = generatedKey(random),
     timeoutMs = TIMEOUT_MS,
+    callerTrace,
     ...others
   } = sent;
   const [unknown] = Object.keys(others);
@@ -42,12 +43,18 @@ export function completeUpdate(sent: SentUpdate, random: Random): Result<Complet
     return failure('ARGUMENT_INVALID', {
       argument: 'sent',
       found: `the option ${unknown}`,
-      expected: 'by, value, idempotencyKey or timeoutMs',
+      expected: 'by, value, idempotencyKey, timeoutMs or callerTrace',
     });
   const storable = checkedJson(value, 'value');
   if (!storable.ok) return storable;
   if (Number.isInteger(timeoutMs) && timeoutMs > 0 && timeoutMs <= UPDATE_TIMEOUT_MS_MAX)
-    return success({ by, value: value as Json, idempotencyKey, timeoutMs });
+    return success({
+      by,
+      value: value as Json,
+      idempotencyKey,
+      timeoutMs,
+      ...(callerTrace && { callerTrace }),
+    });
   const expected = `an integer from 1 to ${UPDATE_TIMEOUT_MS_MAX}`;
   return failure('ARGUMENT_INVALID', { argument: 'timeoutMs', found: String(timeoutMs), expected });
 }

@@ -1,5 +1,5 @@
 /** Moves a workflow to the deployed code when it continues as new. */
-import { type Failure, failure, success } from '../../contracts/index.ts';
+import { type Failure, failure, logIdsOf, success } from '../../contracts/index.ts';
 import { type RelatedDefinition, termsNow } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import { newWorkflowRecord } from '../history/workflow-record.ts';
@@ -19,7 +19,7 @@ export async function upgraded(
   if (checked.ok) return checked.value;
   system.log.warn('the workflow continues with its previous code', {
     run: args.runId,
-    correlationId: args.correlationId,
+    ...logIdsOf(args),
     tenant: args.tenant,
     reason: checked.error.message,
   });

@@ -1,5 +1,5 @@
 /** Tells a workflow's author what the engine has done where it cannot know what they meant. */
-import { printable } from '../../contracts/index.ts';
+import { logIdsOf, printable } from '../../contracts/index.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import type { Handover } from '../requests/signal-handover.ts';
 import { isCallbackSignal } from './callbacks.ts';
@@ -14,9 +14,9 @@ export function warn(run: RunContext, text: string, recordedMax = RECORDED_MAX):
   const message = printable(text);
   const { warnings } = run.record.workflow ?? {};
   if (!warnings || warnings.has(message) || warnings.size >= recordedMax) return;
-  const { runId, correlationId, tenant, workflow: skill, publish } = run.args;
+  const { runId, tenant, workflow: skill, publish } = run.args;
   run.emit({ type: 'workflow.warned', message });
-  run.system.log.warn(message, { run: runId, correlationId, tenant, skill });
+  run.system.log.warn(message, { run: runId, ...logIdsOf(run.args), tenant, skill });
   publish({ type: 'skill.logged', step: 'workflow', call: 0, level: 'warn', message });
 }
 

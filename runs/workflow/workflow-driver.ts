@@ -8,6 +8,7 @@ import {
   isOutage,
   type Json,
   LIMITS,
+  logIdsOf,
   PATCHES_MAX,
   type ResponsePart,
   type Result,
@@ -428,12 +429,13 @@ export class WorkflowDriver implements RunDriver {
   #log(json: string): void {
     const line = readLogLine(json);
     if (!line) return;
-    const { runId: run, correlationId, tenant, publish } = this.#run.args;
+    const { runId: run, tenant, publish } = this.#run.args;
     const { level, fields } = line;
     const text = withSourcePositions(line.message, codeOf(this.#run.args));
     const message = printable(text, LIMITS.skillLogBytes);
     const own = fields === undefined ? {} : { fields };
-    this.#run.system.log[level](message, { run, correlationId, tenant, skill: this.#name, ...own });
+    const ids = logIdsOf(this.#run.args);
+    this.#run.system.log[level](message, { run, ...ids, tenant, skill: this.#name, ...own });
     publish({ type: 'skill.logged', step: 'workflow', call: 0, level, message, ...own });
   }
 

@@ -10,7 +10,7 @@ export interface LocalCopiesParts {
   readonly timers: Timers;
   /** The node's own store, so that a disk which is restored from an image is erased again. */
   readonly own: KeyValue;
-  readonly logFolder: string | undefined;
+  readonly logFolders: readonly string[];
   readonly dropRun: (run: ErasedRun) => Promise<unknown>;
   /** Clears the caches and the free space of the databases. The tenants in `kept` have only lost runs. */
   readonly scrub: (deleted: readonly string[], kept: readonly string[]) => Promise<void>;
@@ -49,7 +49,7 @@ export class LocalCopies {
 
   /** Does all that the log asks for. The erasures that are waiting share one pass over the files. */
   catchUp(): Promise<void> {
-    const { node, own, log, logFolder, scrub } = this.#parts;
+    const { node, own, log, logFolders, scrub } = this.#parts;
     return this.#calls.ask('scrub', async () => {
       await this.dropRuns();
       const entries = this.#unscrubbed.slice(
@@ -66,8 +66,8 @@ export class LocalCopies {
         else kept.add(entry.tenant);
       }
       await scrub([...deletedAtMs.keys()], [...kept]);
-      if (logFolder)
-        await eraseLogLines(logFolder, isErasedLine(entries.flatMap(runsIn), deletedAtMs));
+      const isErased = isErasedLine(entries.flatMap(runsIn), deletedAtMs);
+      for (const folder of logFolders) await eraseLogLines(folder, isErased);
       await log.confirm(node, last);
       valueIn(await own.put(...CURSOR, { sequence: last.sequence, atMs: last.atMs }));
       this.#unscrubbed.splice(0, entries.length);

@@ -23,7 +23,7 @@ import {
   type RunTable,
   type StoredTraces,
 } from '../../runs/index.ts';
-import { LOG_FOLDER } from '../../telemetry/index.ts';
+import { LOG_FOLDER, SPAN_FOLDER } from '../../telemetry/index.ts';
 import { auditTo } from '../policy/audit-operator.ts';
 import type { NodeCleanup } from '../services/node-cleanup.ts';
 import { type StorageSources, tenantActorsOf, tenantDataOf } from '../storage/open-storage.ts';
@@ -81,7 +81,10 @@ export function openErasures(
     log: notices,
     timers: ports.timers,
     own: opened.stores.keyValue,
-    logFolder: options.dataDir === 'memory' ? undefined : join(options.dataDir, LOG_FOLDER),
+    logFolders:
+      options.dataDir === 'memory'
+        ? []
+        : [LOG_FOLDER, SPAN_FOLDER].map((folder) => join(options.dataDir, folder)),
     dropRun: async (run) => {
       await noteErased(opened.stores.keyValue, run, keepMs);
       // The journal of a standalone node holds no copies.

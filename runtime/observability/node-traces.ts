@@ -22,6 +22,8 @@ interface PageRequest {
   readonly from: number;
   /** Restricts the page to spans that are still in memory. */
   readonly isLive?: boolean;
+  /** Asks instead for the turns and requests of the whole trace that has this ID. */
+  readonly isWhole?: boolean;
 }
 
 /** The spans that a node holds in memory. */
@@ -31,12 +33,17 @@ export interface LiveSpans {
   readonly of: (correlationId: string) => readonly SpanRecord[];
   /** Returns the spans of a trace and removes them from memory. */
   readonly take: (correlationId: string) => readonly SpanRecord[];
+  readonly add: (spans: readonly SpanRecord[]) => void;
+  /** Returns the spans below the span of a turn, which `of` and `take` do not have, and removes them. */
+  readonly takeTurn: (spanId: string) => readonly SpanRecord[];
 }
 
 interface OwnSpans {
-  readonly live: LiveSpans;
-  /** Reads the spans that are stored in the journal. */
+  readonly live: Pick<LiveSpans, 'flush' | 'of' | 'take'>;
+  /** Reads the spans that are stored in the journal and in files. */
   readonly kept: (correlationId: string) => Promise<readonly SpanRecord[]>;
+  /** Reads the stored turns and requests of a whole trace. */
+  readonly turnsOf: (traceId: string) => Promise<readonly SpanRecord[]>;
 }
 
 const PAGE_SPANS = 500;
@@ -46,27 +53,26 @@ const ASK_MS = 2_000;
 const NODES_MAX = 100;
 
 const text = Type.String({ maxLength: 1_000 });
+/** A span that another process has sent. */
+export const SpanRecordSchema = Type.Object(
+  {
+    traceId: text,
+    spanId: text,
+    parentSpanId: Type.Union([text, Type.Null()]),
+    name: text,
+    startMs: Type.Number(),
+    endMs: Type.Number(),
+    thread: text,
+    attributes: Type.Record(text, Type.Union([text, Type.Number(), Type.Boolean()])),
+    error: Type.Union([Type.String({ maxLength: 10_000 }), Type.Null()]),
+  },
+  { additionalProperties: false },
+);
 const checkPage = checker(
   Type.Object(
     {
       total: Type.Integer({ minimum: 0 }),
-      spans: Type.Array(
-        Type.Object(
-          {
-            traceId: text,
-            spanId: text,
-            parentSpanId: Type.Union([text, Type.Null()]),
-            name: text,
-            startMs: Type.Number(),
-            endMs: Type.Number(),
-            thread: text,
-            attributes: Type.Record(text, Type.Union([text, Type.Number(), Type.Boolean()])),
-            error: Type.Union([Type.String({ maxLength: 10_000 }), Type.Null()]),
-          },
-          { additionalProperties: false },
-        ),
-        { maxItems: PAGE_SPANS },
-      ),
+      spans: Type.Array(SpanRecordSchema, { maxItems: PAGE_SPANS }),
     },
     { additionalProperties: false },
   ),
@@ -77,10 +83,10 @@ const spansActor = defineActor({
   kind: 'spans',
   initial: (own: OwnSpans) => own,
   receive: {
-    page: async (own, { correlationId, from, isLive = false }: PageRequest) => {
+    page: async (own, { correlationId, from, isLive, isWhole }: PageRequest) => {
       const id = String(correlationId);
       await own.live.flush();
-      const spans = isLive ? own.live.of(id) : await allOf(own, id);
+      const spans = isLive ? own.live.of(id) : await (isWhole ? own.turnsOf(id) : allOf(own, id));
       return { total: spans.length, spans: spans.slice(from, from + PAGE_SPANS) };
     },
   },
@@ -110,6 +116,8 @@ export interface Traces {
    * Threads of other nodes are named `node/thread`.
    */
   readonly trace: Trace;
+  /** Returns the turns and requests of a whole trace, from every node that answers within two seconds. */
+  readonly turnsOf: OwnSpans['turnsOf'];
   /**
    * Collects the in-memory spans of each trace for storage, and removes them from this node's
    * memory.
@@ -119,8 +127,9 @@ export interface Traces {
   ) => Promise<ReadonlyMap<CorrelationId, readonly SpanRecord[]>>;
 }
 
-export function startTraces({ system, members, live, kept }: TraceParts): Traces {
-  treeOf(system).start('peers', SPANS, spansActor, { live, kept });
+export function startTraces({ system, members, ...own }: TraceParts): Traces {
+  const { live } = own;
+  treeOf(system).start('peers', SPANS, spansActor, own);
   const ofNode = async (
     node: NodeId,
     request: Omit<PageRequest, 'from'>,
@@ -141,11 +150,11 @@ export function startTraces({ system, members, live, kept }: TraceParts): Traces
     );
   };
   const withOthers = async (
-    own: readonly SpanRecord[],
+    local: readonly SpanRecord[],
     request: Omit<PageRequest, 'from'>,
     from: TraceSources,
   ): Promise<readonly SpanRecord[]> => {
-    let found = own;
+    let found = local;
     const asked = new Set([system.node]);
     for (;;) {
       const named = from === 'all' ? undefined : nodesIn(found);
@@ -169,8 +178,13 @@ export function startTraces({ system, members, live, kept }: TraceParts): Traces
   return {
     trace: async (correlationId, from = 'all') => {
       await live.flush();
-      const own = await allOf({ live, kept }, correlationId);
-      return here(withGaps(await withOthers(own, { correlationId }, from)));
+      const local = await allOf(own, correlationId);
+      return here(withGaps(await withOthers(local, { correlationId }, from)));
+    },
+    turnsOf: async (traceId) => {
+      await live.flush();
+      const request = { correlationId: traceId, isWhole: true };
+      return here(await withOthers(await own.turnsOf(traceId), request, 'all'));
     },
     collect: async (correlationIds) => {
       await live.flush();

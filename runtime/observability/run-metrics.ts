@@ -58,12 +58,12 @@ export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCount
       if (event.type === 'attempt.failed')
         errors.add(1, { skill: event.skill, code: event.error.code });
     },
-    outcome: (outcome) => {
+    outcome: (outcome, trace = outcome.correlationId) => {
       const code = outcome.ok ? 'OK' : outcome.error.code;
       const [seconds, end] = [outcome.elapsedMs / 1_000, outcome.ok ? 'ok' : 'failed'];
       runs.add(1, { code });
       runSeconds.record(seconds, { outcome: end });
-      const request = { trace: outcome.correlationId, atMs: clock.wallMs() };
+      const request = { trace, atMs: clock.wallMs() };
       exemplars.note('skein_runs_total', ['code', code], { ...request, value: 1 });
       const measured = { ...request, value: seconds };
       exemplars.note('skein_run_duration_seconds', ['outcome', end], measured);

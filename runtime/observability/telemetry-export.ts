@@ -2,65 +2,42 @@
  * Exports stored telemetry to a collector: traces and audit records from the journal, and log lines from their files.
  * A cursor in the key-value store records the progress, so nothing is lost while the collector is
  * unavailable or the node restarts. Delivery is at least once: a batch is resent if the node
- * crashes before it saves the cursor.
+ * crashes before it saves the cursor. Only the spans of turns and requests wait in memory.
  */
 
 import { join } from 'node:path';
 import {
-  type Clock,
-  type CorrelationId,
-  type Journal,
   type Json,
   type KeyValue,
-  keepNewest,
-  type Log,
   type NodeId,
-  type RecordedEvent,
   reasonOf,
   type Timers,
   within,
 } from '../../contracts/index.ts';
 import { VERSION } from '../../host/index.ts';
-import type { RunIndex } from '../../runs/index.ts';
-import { TRACE_ENDED, traceIn } from '../../runs/index.ts';
 import {
   type ExportConfig,
-  inCallerTrace,
-  isSampledByCaller,
   LOG_FOLDER,
   type LogCursor,
   type LogLine,
   linesAfter,
   type Sender,
-  type SpanRecord,
   startLogSender,
   startSpanSender,
-  withGaps,
 } from '../../telemetry/index.ts';
 import { type AuditCursor, auditRecordsAfter } from './audit-export.ts';
 import { AUDIT_CURSOR, CURSOR_SPACE } from './export-cursors.ts';
+import type { Source } from './export-source.ts';
+import type { SpanQueue } from './span-queue.ts';
+import { runTracesOf, type TraceSourceParts, turnTracesOf } from './trace-sources.ts';
 
-interface ExportParts {
+interface ExportParts extends TraceSourceParts {
   /** Whether the audit log is sent with the logs. */
   readonly exportsAudit?: boolean | undefined;
   readonly dataDir: string | 'memory';
-  readonly journal: Journal;
+  readonly turns?: SpanQueue | undefined;
   readonly keyValue: KeyValue;
-  readonly runs: Pick<RunIndex, 'find' | 'correlated'>;
-  readonly clock: Clock;
   readonly timers: Timers;
-  readonly log: Log;
-}
-
-/** An append-only source of items, read with a cursor. */
-interface Source<P, T> {
-  readonly name: string;
-  /** The cursor of the first start. Older items are not exported. */
-  readonly start: P;
-  /** Reads the items after a cursor. Returns undefined if there are none yet. */
-  readonly next: (
-    place: P,
-  ) => Promise<{ readonly items: readonly T[]; readonly place: P } | undefined>;
 }
 
 const POLL_INTERVAL_MS = 1_000;
@@ -88,7 +65,16 @@ export async function startExport(
   const { dataDir } = parts;
   const running = [
     ...(config.traces
-      ? [new ExportLoop(parts, tracesOf(parts, config), await startSpanSender(node, VERSION))]
+      ? [new ExportLoop(parts, runTracesOf(parts, config), await startSpanSender(node, VERSION))]
+      : []),
+    ...(parts.turns
+      ? [
+          new ExportLoop(
+            parts,
+            turnTracesOf(parts, parts.turns),
+            await startSpanSender(node, VERSION),
+          ),
+        ]
       : []),
     ...(config.logs && dataDir !== 'memory'
       ? [new ExportLoop(parts, logsOf(dataDir, parts), await startLogSender(node, VERSION))]
@@ -126,7 +112,11 @@ class ExportLoop<P, T> {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await within(this.#parts.timers, CLOSE_MS, this.#working);
+    const sendsRest = this.#source.isInMemory === true;
+    const sent = this.#working.then(
+      () => sendsRest && this.#sendAll(() => true).catch(() => false),
+    );
+    await within(this.#parts.timers, CLOSE_MS, sent);
     await this.#sender.close();
   }
 
@@ -149,7 +139,7 @@ class ExportLoop<P, T> {
   }
 
   /** @returns false if the collector is unavailable */
-  async #sendAll(): Promise<boolean> {
+  async #sendAll(mayContinue = () => !this.#isClosed): Promise<boolean> {
     const { keyValue } = this.#parts;
     const { name, start, next } = this.#source;
     if (!this.#cursor) {
@@ -158,7 +148,7 @@ class ExportLoop<P, T> {
     }
     const before = this.#cursor;
     let isDelivered = true;
-    while (isDelivered && !this.#isClosed) {
+    while (isDelivered && mayContinue()) {
       if (!this.#unsent) {
         const found = await next(this.#cursor);
         if (!found) break;
@@ -224,75 +214,3 @@ const auditOf = (node: NodeId, { journal }: ExportParts): Source<AuditCursor, Lo
   start: { sequence: 0 },
   next: (place) => auditRecordsAfter(journal, node, place),
 });
-
-/** A cursor into the journal. */
-interface TraceCursor {
-  readonly sequence: number;
-  /** Older traces predate the first export and are skipped. */
-  readonly sinceMs: number;
-}
-
-const PAGE = 1_000;
-
-/** Reads one whole trace at a time, after its run has finished. */
-function tracesOf(
-  { journal, runs, clock }: ExportParts,
-  { ratio, isParentBased }: ExportConfig,
-): Source<TraceCursor, SpanRecord> {
-  const usual = new RunDurations();
-  let ended: readonly RecordedEvent[] = [];
-  /** Tail sampling keeps every failed or slow run, and those that the sampler chooses. */
-  const isSampled = (id: CorrelationId, spans: readonly SpanRecord[]): boolean => {
-    const run = spans.find(({ name }) => name === 'run');
-    const isSlow = run !== undefined && usual.isSlow(run);
-    // The last digits of a trace ID are random:
-    // https://www.w3.org/TR/trace-context-2/#random-trace-id-flag
-    const share = Number.parseInt(id.slice(-8), 16) / 2 ** 32;
-    const byCaller = isParentBased ? isSampledByCaller(spans) : undefined;
-    return run?.error != null || isSlow || (byCaller ?? share < ratio);
-  };
-  const spansOf = async ({ stream, streamSequence }: RecordedEvent) => {
-    const id = stream.slice(stream.indexOf('/') + 1) as CorrelationId;
-    const all = await traceIn(journal, runs, id);
-    if (!isSampled(id, all)) return [];
-    // A failed run that is retried ends more than once, so skip the spans that were already sent.
-    const before = await journal.read(stream, { limit: streamSequence - 1 });
-    const sentMs = before.ok ? before.value.findLast(({ type }) => type === TRACE_ENDED)?.atMs : 0;
-    const isNew = ({ endMs, attributes }: SpanRecord): boolean =>
-      endMs > (sentMs ?? 0) && !attributes['skein.open'];
-    return inCallerTrace(withGaps(all)).filter(isNew);
-  };
-  return {
-    name: 'traces',
-    start: { sequence: 0, sinceMs: clock.wallMs() },
-    next: async (place) => {
-      const event = ended.find(({ sequence }) => sequence > place.sequence);
-      if (event)
-        return { items: await spansOf(event), place: { ...place, sequence: event.sequence } };
-      const page = await journal.follow('trace/', place.sequence, PAGE);
-      if (!page.ok || page.value.sequence === place.sequence) return undefined;
-      ended = page.value.events.filter(
-        ({ type, atMs }) => type === TRACE_ENDED && atMs >= place.sinceMs,
-      );
-      const isEmpty = ended.length === 0;
-      return { items: [], place: isEmpty ? { ...place, sequence: page.value.sequence } : place };
-    },
-  };
-}
-
-const PLANS_MAX = 1_000;
-const SLOW_FACTOR = 3;
-const WEIGHT = 0.1;
-
-/** Tracks a moving average of the run duration of each plan. */
-class RunDurations {
-  readonly #ofPlan = new Map<string, number>();
-
-  isSlow({ startMs, endMs, attributes }: SpanRecord): boolean {
-    const plan = String(attributes['skein.plan']);
-    const tookMs = endMs - startMs;
-    const usualMs = this.#ofPlan.get(plan) ?? tookMs;
-    keepNewest(this.#ofPlan, plan, usualMs + (tookMs - usualMs) * WEIGHT, PLANS_MAX);
-    return tookMs > usualMs * SLOW_FACTOR;
-  }
-}

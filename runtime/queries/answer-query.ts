@@ -23,7 +23,7 @@ import {
 } from '../../runs/index.ts';
 import { type Pause, readAudit, summariseAudit } from '../../sandbox/index.ts';
 import type { JournalReader } from '../../store/index.ts';
-import { LOG_FOLDER, readLogs } from '../../telemetry/index.ts';
+import { LOG_FOLDER, readLogs, readSpanFiles } from '../../telemetry/index.ts';
 import type { TenantLimits } from '../config-files/tenants-file.ts';
 import type { FeatureHost } from '../features/feature-host.ts';
 import { type ExplainParts, explain } from '../policy/explain.ts';
@@ -81,7 +81,10 @@ export async function answerFromJournal(
     case 'recording':
       return recordingOf(query.run, journal, runs, query);
     case 'trace':
-      return success(await traceIn(journal, runs, query.trace));
+      return success([
+        ...(await traceIn(journal, runs, query.trace)),
+        ...(await readSpanFiles(dataDir, { id: query.trace })),
+      ]);
     case 'ends':
       return runs.ends(query.sinceMs, query.withinMs, query.marksMidway);
     case 'logs':

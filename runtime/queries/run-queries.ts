@@ -19,6 +19,7 @@ const checkOptions = checker(
     labels: Type.Optional(Type.Array(Type.String(), { maxItems: 32 })),
     order: Type.Optional(Type.Enum(['newest', 'oldest', 'slowest'])),
     bucketMs: Type.Optional(Type.Integer({ minimum: 1 })),
+    traceId: Type.Optional(Type.String({ pattern: '^[0-9a-f]{32}$' })),
   }),
 );
 

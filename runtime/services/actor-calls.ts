@@ -22,9 +22,25 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
   const deliver = async (call: ActorCall, from?: string): Promise<Result<Json>> => {
     const packages = actors();
     if (!packages) return failure('OVERLOADED', { reason: 'the node is starting' });
-    const { kind: skill, key, message: type, tenant, timeoutMs, idempotencyKey } = call;
+    const {
+      kind: skill,
+      key,
+      message: type,
+      tenant,
+      timeoutMs,
+      idempotencyKey,
+      callerTrace,
+    } = call;
     const payload = call.isBodyOmitted ? undefined : call.body;
-    const message = { skill, key, type, payload, tenant, timeoutMs };
+    const message = {
+      skill,
+      key,
+      type,
+      payload,
+      tenant,
+      timeoutMs,
+      ...(callerTrace && { callerTrace }),
+    };
     const caller = { kind: 'code', ...(call.version && { version: call.version }) } as const;
     if (idempotencyKey === undefined) return packages.askAs({ from, caller }, message);
     return packages.askAs({ from, caller, isStep: true }, { ...message, idempotencyKey });

@@ -2,10 +2,12 @@
 
 import { type ActorMessage, readActorMessage } from '../../actors/index.ts';
 import {
+  activeTrace,
   assertKnownOptions,
   type Json,
   knownOptions,
   type Result,
+  readTraceHeaders,
   resultOf,
   valueIn,
 } from '../../contracts/index.ts';
@@ -39,7 +41,9 @@ export function actorClient<Actor extends AnyDurableActor>(
     (type: string) =>
     async (payload?: Json, options: ActorCallOptions = {}): Promise<Json> => {
       assertKnownOptions(type, CALL_OPTIONS, options);
-      return valueIn(await actors.ask({ ...target, type, payload, ...options }));
+      const callerTrace = readTraceHeaders(activeTrace());
+      const traced = callerTrace && { callerTrace };
+      return valueIn(await actors.ask({ ...target, type, payload, ...traced, ...options }));
     };
   // `await` and `JSON.stringify` look up `then` and `toJSON`, which must not call the actor.
   const call = new Proxy(

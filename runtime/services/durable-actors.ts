@@ -31,12 +31,15 @@ import {
 } from '../../cluster/index.ts';
 import {
   assertKnownOptions,
+  type CorrelationId,
+  causedBy,
   failure,
   type Json,
   knownOptions,
   LIMITS,
   type Log,
   mayBeProcessed,
+  outgoingHeaders,
   type Result,
   reasonOf,
   type SkeinError,
@@ -101,6 +104,8 @@ interface Asker {
   /** The address of the actor that waits for the reply, if one does. */
   readonly from?: string | undefined;
   readonly trace?: TraceContext | undefined;
+  /** The ID that the caller has been given. Default: that of `trace`, or a new one. */
+  readonly correlationId?: CorrelationId | undefined;
   /** Whether the message came through the HTTP API or the CLI, which reach only exposed methods. */
   readonly isApi?: boolean;
   /** Whether the caller is a step of a run, which waits out an outage and so must tell it from a slow actor. */
@@ -349,7 +354,7 @@ export class NodeActors {
    * @internal
    */
   async askAs(
-    { from, trace, isApi, isStep, caller }: Asker,
+    { from, trace, correlationId = trace?.correlationId, isApi, isStep, caller }: Asker,
     message: ActorMessage,
   ): Promise<Result<Json>> {
     const read = readActorMessage(message);
@@ -374,6 +379,7 @@ export class NodeActors {
       1,
       Math.ceil(read.value.timeoutMs - (system.clock.monotonicMs() - startMs)),
     );
+    const callerTrace = read.value.callerTrace ?? (trace && causedBy(trace, undefined));
     const answer = await virtual.send({
       kind: actor.value.kind,
       key: actor.value.key,
@@ -382,6 +388,7 @@ export class NodeActors {
       idempotencyKey: isDurable ? undefined : idempotencyKey,
       timeoutMs,
       trace,
+      origin: { correlationId, callerTrace, ...(isStep && trace && { isStep }) },
       refuse,
     });
     if (answer.kind === 'answered')
@@ -533,7 +540,7 @@ const envelopeOf = (
   type,
   ...(payload !== undefined && { payload }),
   ...(idempotencyKey !== undefined && { idempotencyKey }),
-  ...(callerTrace && { callerTrace }),
+  ...(callerTrace && { callerTrace: outgoingHeaders(callerTrace) }),
   ...(from && { from }),
   ...(caller && { caller }),
 });

@@ -15,7 +15,7 @@ import {
 } from '../../contracts/index.ts';
 import { periodsOf } from '../../runs/index.ts';
 import { AuditArchive, AuditRetention, Compactor } from '../../store/index.ts';
-import { LOG_FOLDER, removeLogsBefore } from '../../telemetry/index.ts';
+import { LOG_FOLDER, removeLogsBefore, SPAN_FOLDER } from '../../telemetry/index.ts';
 import type { DeploymentUpkeep } from '../deployments/upkeep.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { auditExportedTo } from '../observability/export-cursors.ts';
@@ -76,12 +76,11 @@ export class NodeCleanup {
     if (dataDir !== 'memory') {
       this.#repeat('the databases are not compacted', SOON_MS, () => this.#compactor.compact());
       // Log lines quote the errors of runs, and whatever their code has logged.
-      this.#repeat('expired log files are not deleted', everyMs, async () =>
-        removeLogsBefore(
-          join(dataDir, LOG_FOLDER),
-          ports.clock.wallMs() - Math.max(succeededMs, failedMs),
-        ),
-      );
+      this.#repeat('expired log files are not deleted', everyMs, async () => {
+        const beforeMs = ports.clock.wallMs() - Math.max(succeededMs, failedMs);
+        for (const folder of [LOG_FOLDER, SPAN_FOLDER])
+          removeLogsBefore(join(dataDir, folder), beforeMs);
+      });
     }
     this.#repeat('expired ctx.kv values are not deleted', everyMs, async () => {
       await deleteExpired(opened.stores.keyValue);

@@ -16,6 +16,7 @@ import {
   EventSchema,
   PageSchema,
   ScheduleDefinitionSchema,
+  TraceHeadersSchema,
   WebhookDefinitionSchema,
 } from '../../contracts/schemas.ts';
 import { TenantEvents, type TenantEventsParts } from './tenant-events.ts';
@@ -38,7 +39,11 @@ const request = <Kind extends string, Fields extends Type.TProperties>(
 
 /** The schema of a `TriggerRequest`. */
 export const TriggerRequestSchema = Type.Union([
-  request('publish', { tenant, event: EventSchema }),
+  request('publish', {
+    tenant,
+    event: EventSchema,
+    callerTrace: Type.Optional(TraceHeadersSchema),
+  }),
   request('listWaitingEvents', { tenant, page: PageSchema }),
   request('setSchedule', { tenant, id: text, definition: ScheduleDefinitionSchema }),
   request('controlSchedule', { tenant, id: text, action: Type.Enum(['get', 'pause', 'resume']) }),
@@ -105,7 +110,11 @@ export class NodeTriggers {
   async #answer(request: TriggerRequest): Promise<unknown> {
     switch (request.kind) {
       case 'publish':
-        return this.events.publish(this.#active(request.tenant), request.event);
+        return this.events.publish(
+          this.#active(request.tenant),
+          request.event,
+          request.callerTrace,
+        );
       case 'listWaitingEvents':
         return this.events.waiting(request.tenant, request.page);
       case 'setSchedule':

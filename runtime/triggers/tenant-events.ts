@@ -8,6 +8,7 @@ import {
   type Result,
   sleep,
   type TenantId,
+  type TraceHeaders,
   valueIn,
 } from '../../contracts/index.ts';
 import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
@@ -55,7 +56,11 @@ export class TenantEvents {
     this.actor = new TenantActor(eventsActor(parts), parts);
   }
 
-  async publish(tenant: TenantId, given: NewEvent): Promise<PublishedEvent> {
+  async publish(
+    tenant: TenantId,
+    given: NewEvent,
+    callerTrace?: TraceHeaders,
+  ): Promise<PublishedEvent> {
     valueIn(refuseLabels(given.labels) ?? checkedJson(given, 'event'));
     if (given.startBy !== undefined)
       valueIn(refuseBeforeUpgrade('startBy', this.#parts.format?.()) ?? readStartBy(given.startBy));
@@ -66,7 +71,10 @@ export class TenantEvents {
         failure('ARGUMENT_INVALID', { argument: 'payload', found: `${bytes} bytes`, expected }),
       );
     }
-    const { event, workflows } = await this.#withSubscribers(tenant, given);
+    const { event, workflows } = await this.#withSubscribers(tenant, {
+      ...given,
+      ...(callerTrace && { callerTrace }),
+    });
     const accept = () => this.actor.ask(tenant, 'accept', { event, workflows });
     let accepted = await accept();
     // The caller of a repeat expects the runs to exist, as the first caller does.
@@ -83,7 +91,7 @@ export class TenantEvents {
   async deliver(
     tenant: TenantId,
     webhook: string,
-    given: NewEvent,
+    given: AcceptedEvent,
     repeat: RepeatRule | undefined,
   ): Promise<string> {
     const { event, workflows } = await this.#withSubscribers(tenant, given);
@@ -122,7 +130,7 @@ export class TenantEvents {
 
   async #withSubscribers(
     tenant: TenantId,
-    event: NewEvent,
+    event: AcceptedEvent,
   ): Promise<{ readonly event: AcceptedEvent; readonly workflows: readonly string[] }> {
     const subscribers = valueIn(await this.#parts.subscribersOf(tenant, event.name, event.id));
     const acceptedBy = subscribers.flatMap(({ workflow, deployment }) =>

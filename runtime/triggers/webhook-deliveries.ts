@@ -2,6 +2,7 @@
 import {
   errorOf,
   type Failure,
+  readTraceHeaders,
   type TenantId,
   type Timers,
   valueIn,
@@ -53,7 +54,9 @@ export class WebhookDeliveries {
       known = { name: event.name, id: event.id };
       const refused = refusal(tenant);
       if (refused) valueIn(refused);
-      return { id: await events.deliver(tenant, webhook, event, repeat) };
+      const callerTrace = readTraceHeaders(request.headers);
+      const traced = { ...event, ...(callerTrace && { callerTrace }) };
+      return { id: await events.deliver(tenant, webhook, traced, repeat) };
     } catch (thrown) {
       await this.#logRefusal(tenant, webhook, errorOf(thrown), known);
       throw thrown;

@@ -41,11 +41,20 @@ export const actor: Capability<'actor'> = {
       return malformed('actor', `the body exceeds ${LIMITS.hostCallArgumentBytes} bytes`);
     return kinds.includes(kind) ? undefined : denied('actor', `actor type ${kind} was not granted`);
   },
-  serve: ({ name, args, tenant, writer }, _grant, actors) => {
+  serve: ({ name, args, tenant, writer, callerTrace }, _grant, actors) => {
     const [kind, key, message] = args as readonly string[] as [string, string, string];
     const options = (args[4] ?? {}) as Partial<ActorCall>;
     const { timeoutMs = TIMEOUT_MS, isBodyOmitted = args.length < 4 } = options;
-    const call = { kind, key, message, body: args[3] ?? null, isBodyOmitted, tenant, timeoutMs };
+    const call = {
+      kind,
+      key,
+      message,
+      body: args[3] ?? null,
+      isBodyOmitted,
+      tenant,
+      timeoutMs,
+      ...(callerTrace && { callerTrace }),
+    };
     if (name === 'actor.tell') return actors.tell(call);
     return actors.ask(writer === undefined ? call : { ...call, idempotencyKey: writer });
   },

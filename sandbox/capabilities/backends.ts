@@ -7,6 +7,7 @@ import type {
   Random,
   Result,
   TenantId,
+  TraceHeaders,
 } from '../../contracts/index.ts';
 import type { MemoryVerb } from '../../contracts/schemas.ts';
 import type { HttpClient } from '../../host/index.ts';
@@ -31,6 +32,8 @@ export interface ActorCall {
   readonly version?: string;
   /** @internal Set for an ask that is sent again after an outage. */
   readonly idempotencyKey?: string;
+  /** @internal The span that makes the call. */
+  readonly callerTrace?: TraceHeaders;
 }
 
 /** Delivers messages from skills to virtual actors. */

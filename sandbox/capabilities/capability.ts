@@ -7,6 +7,7 @@ import {
   failure,
   type Json,
   type Mismatch,
+  outgoingHeaders,
   type Result,
   type TenantId,
   type TraceHeaders,
@@ -33,6 +34,8 @@ export interface CapabilityCall {
   readonly live?: LiveResponse | undefined;
   /** The W3C Trace Context headers to send with the request. */
   readonly traceHeaders?: TraceHeaders | undefined;
+  /** @internal The same context, for work that stays in Skein. */
+  readonly callerTrace?: TraceHeaders | undefined;
   /** Aborts in-flight work when the run ends. */
   readonly signal: AbortSignal;
   /** Reports the number of bytes sent or received. */
@@ -124,3 +127,11 @@ export const RESOURCE_ID_MAX = 9_000;
 /** Converts whatever a skill passed into a bounded string that a policy can match. */
 export const resourceId = (given: unknown): string =>
   typeof given === 'string' ? given.slice(0, RESOURCE_ID_MAX) : '';
+
+/** Returns the fields of a call that pass a trace on. */
+export const tracingOfCall = (
+  callerTrace: TraceHeaders | undefined,
+): Pick<CapabilityCall, 'traceHeaders' | 'callerTrace'> => ({
+  callerTrace,
+  traceHeaders: callerTrace && outgoingHeaders(callerTrace),
+});

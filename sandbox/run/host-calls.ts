@@ -21,6 +21,7 @@ import {
 } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import { STORAGE_READ, WAIT } from '../capabilities/call-table.ts';
+import { tracingOfCall } from '../capabilities/capability.ts';
 import { LiveResponse, type PartSink } from '../capabilities/live-response.ts';
 import { modelSpanAttributes } from '../capabilities/llm.ts';
 import { guardedCall, type PolicyCheckContext } from '../policy/policy-check.ts';
@@ -145,7 +146,7 @@ export class HostCalls {
     const begun = { seq, name, startWallMs, detail: subjectOf(args) };
     this.#open.set(seq, `${name} ${begun.detail}`.trim());
     notifyListener(this.#request, ({ onHostCallBegun }) => onHostCallBegun?.(begun));
-    const traceHeaders = this.#request.traceHeaders?.(seq);
+    const traced = tracingOfCall(this.#request.traceHeaders?.(seq));
     const served = await (name === WAIT
       ? this.#sleep(args)
       : name === STORAGE_READ && readStorage
@@ -154,7 +155,7 @@ export class HostCalls {
             const terms = allowed.ok ? this.#fetchTermsOf(made) : allowed;
             if (!terms.ok) return terms;
             return guardedCall(
-              { ...call, traceHeaders, fetch: terms.value },
+              { ...call, ...traced, fetch: terms.value },
               grants,
               effects,
               this.gate,

@@ -10,6 +10,7 @@ import {
   TOOL_PROTOCOL,
   type ToolRequest,
 } from '../../../contracts/runs/tool-protocol.ts';
+import { inTraceOf } from '../../../contracts/tracing/active-trace.ts';
 import type { Tool, Tools } from '../../../entry/workflow.ts';
 import { inEmptyContext } from '../../../host/async-context.ts';
 import { hasProxy, webSocketAgent } from '../../../host/proxy-route.ts';
@@ -18,7 +19,6 @@ import { describeFunction } from '../../../runs/code/describe-function.ts';
 import type { Connection } from '../../client/connection.ts';
 import { invalidArgument, SkeinHttpError } from '../../client/http-error.ts';
 import { backoffMs } from '../../client/waiting.ts';
-import { inTraceOf } from '../caller-trace.ts';
 import { executeTool, toolError } from './execute-tool.ts';
 import { Replica } from './replica.ts';
 import type { LinkPorts, Refusal } from './replica-link.ts';

@@ -1,4 +1,5 @@
 /** The entry point of the web console, a single-page client of the HTTP API. */
+
 import { render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type SkeinClient, SkeinHttpError } from 'skein/client';
@@ -25,6 +26,7 @@ import { SkillsPage } from './skills-page.tsx';
 import { TenantNotice, TenantSwitch } from './tenant-switch.tsx';
 import { LAST_HOUR } from './time-range.ts';
 import { TracePage } from './trace-page.tsx';
+import { WholeTracePage } from './whole-trace.tsx';
 import { WorkflowsPage } from './workflows-page.tsx';
 
 function Login({ why }: { why?: string | undefined }) {
@@ -119,6 +121,16 @@ function Page({
     case 'failures':
       return (
         <FailuresPage client={client} isOperator={canOperate(role)} isAdmin={role === 'admin'} />
+      );
+    case 'traces':
+      return (
+        <WholeTracePage
+          key={id}
+          client={client}
+          id={id ?? ''}
+          isOperator={canOperate(role)}
+          isAdmin={role === 'admin'}
+        />
       );
     case 'waiting':
       return <ApprovalsPage client={client} />;

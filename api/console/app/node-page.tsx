@@ -71,7 +71,7 @@ function DeadLetters({ client, node }: { client: SkeinClient; node: NodeDetailVi
               <strong>{type}</strong> to {shortOf(to)}: {why}
             </span>
             <span class="dim">{ago(at)}</span>
-            {correlationId && <a href={`#/runs/${correlationId}`}>View run</a>}
+            {correlationId && <a href={`#/traces/${correlationId}`}>View trace</a>}
             <button type="button" class="end" disabled={isBusy} onClick={send(id)}>
               Resend
             </button>

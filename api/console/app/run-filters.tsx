@@ -5,7 +5,7 @@ import { ExperimentsChoice, Problem } from './components.tsx';
 import { whole } from './format.ts';
 import type { ParameterValues } from './parameters.ts';
 import { CANCELLED } from './run-state.tsx';
-import { idIn, namedRun, textSearch } from './search-text.ts';
+import { idIn, namedRun, pageOfId, textSearch } from './search-text.ts';
 import { rangeNamed, startOf, TIME_RANGES } from './time-range.ts';
 
 /** Bookmarks may have the parameter's earlier name, `plan`. */
@@ -200,7 +200,7 @@ export function RunFilters({
     // The list reports a search that fails.
     const named = await namedRun(client, parameters).catch(() => undefined);
     const id = named?.id ?? idIn(parameters);
-    if (id) location.hash = `#/runs/${id}`;
+    if (id) location.hash = named ? `#/runs/${id}` : await pageOfId(client, id);
   };
   const stateButton = (state: string, count: number | undefined) => (
     <button

@@ -280,7 +280,9 @@ export function RunPage({
         <h2>Details</h2>
         <dl class="facts">
           <dt>Correlation ID</dt>
-          <dd class="id">{run.correlationId}</dd>
+          <dd class="id">
+            <a href={`#/traces/${run.correlationId}`}>{run.correlationId}</a>
+          </dd>
           <dt>Started</dt>
           <dd>{new Date(run.startedAt).toLocaleString()}</dd>
           <dt>Usage</dt>

@@ -22,6 +22,12 @@ export const runIdIn = (text: string): string | undefined => ID.exec(text.toLowe
 export const idIn = (parameters: URLSearchParams): string | undefined =>
   runIdIn(textIn(parameters));
 
+/** Returns the page of the run that has an ID. Any other ID of 32 digits is that of a trace or of an actor call. */
+export async function pageOfId(client: SkeinClient, id: string): Promise<string> {
+  const isRun = id.length < 32 || (await client.get(id).then(Boolean, () => false));
+  return isRun ? `#/runs/${id}` : `#/traces/${id}`;
+}
+
 /** Returns the latest run whose caller gave it the search text as its ID. */
 export async function namedRun(
   client: SkeinClient,

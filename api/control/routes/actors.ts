@@ -1,6 +1,6 @@
 import Type from 'typebox';
 import type { ActorMessage } from '../../../actors/index.ts';
-import { invariant, LIMITS, success } from '../../../contracts/index.ts';
+import { type CorrelationId, invariant, LIMITS, success } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { actorsOfGroup, anyNode, oneNode } from '../group-queries.ts';
 import { ACTOR_CALLS_PATH } from '../protocol.ts';
@@ -35,6 +35,10 @@ const EventPoll = closed({
   after: Type.Optional(after),
   waitMs: Type.Integer({ minimum: 0, maximum: 60_000 }),
 });
+const CorrelationIdSchema = Type.Unsafe<CorrelationId>({
+  type: 'string',
+  pattern: '^[0-9a-f]{32}$',
+});
 const count = Type.Integer({ minimum: 0 });
 const SubscriptionReport = closed({ gateway: text(64), open: count, slow: count, refused: count });
 
@@ -50,13 +54,21 @@ export const ACTOR_ROUTES: readonly Route[] = [
     node: (node, { body }) => node.askExposed(body as ActorMessage),
     group: oneNode,
   }),
-  post(ACTOR_CALLS_PATH, closed({ call: ApiCall, message: Type.Unknown() }), {
-    node: async (node, { body: { call, message } }) => {
-      const permitted = await node.query({ kind: 'permit', ...call });
-      return permitted.ok ? node.askExposed(message as ActorMessage) : permitted;
+  post(
+    ACTOR_CALLS_PATH,
+    closed({
+      call: ApiCall,
+      message: Type.Unknown(),
+      correlationId: Type.Optional(CorrelationIdSchema),
+    }),
+    {
+      node: async (node, { body: { call, message, correlationId } }) => {
+        const permitted = await node.query({ kind: 'permit', ...call });
+        return permitted.ok ? node.askExposed(message as ActorMessage, correlationId) : permitted;
+      },
+      group: oneNode,
     },
-    group: oneNode,
-  }),
+  ),
   post('/v1/actor-events', EventPoll, {
     node: ({ gateway }, { body }) => gateway.poll(body),
     group: oneNode,

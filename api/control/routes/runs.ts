@@ -21,10 +21,20 @@ import {
   type RunOperation,
   StreamPollSchema,
 } from '../../../runs/index.ts';
-import { type Query, type SkeinNode, TriggerRequestSchema } from '../../../runtime/index.ts';
+import {
+  type Query,
+  type SkeinNode,
+  SpanRecordSchema,
+  TriggerRequestSchema,
+} from '../../../runtime/index.ts';
 import { HALT_TEXT_MAX } from '../../../sandbox/index.ts';
 import { anyNode, oneNode, owningNode, queryGroup, traceOfGroup } from '../group-queries.ts';
-import { RUN_STARTS_PATH, RUN_STREAM_PATH } from '../protocol.ts';
+import {
+  REQUEST_SPANS_MAX,
+  REQUEST_SPANS_PATH,
+  RUN_STARTS_PATH,
+  RUN_STREAM_PATH,
+} from '../protocol.ts';
 import { runnerOf, streamRun } from '../run-lines.ts';
 import { type RunStart, startWith } from '../run-start.ts';
 import {
@@ -169,6 +179,25 @@ export const RUN_ROUTES: readonly Route[] = [
     node: async (node, { name }) => success(await node.trace(name)),
     group: traceOfGroup,
   }),
+  post(
+    '/v1/traces',
+    closed({
+      id: Type.String({ pattern: '^[0-9a-f]{32}$' }),
+      tenant: Type.Optional(Type.String()),
+    }),
+    {
+      node: ({ tracing }, { body }) => tracing.whole(body.id, body.tenant),
+      group: oneNode,
+    },
+  ),
+  post(
+    REQUEST_SPANS_PATH,
+    closed({ spans: Type.Array(SpanRecordSchema, { maxItems: REQUEST_SPANS_MAX }) }),
+    {
+      node: ({ tracing }, { body }) => success(tracing.addRequests(body.spans) ?? {}),
+      group: oneNode,
+    },
+  ),
   post('/v1/queries', Type.Unknown(), {
     node: (node, { body }) => node.query(body as Query),
     group: queryGroup,

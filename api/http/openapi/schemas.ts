@@ -18,6 +18,11 @@ const Problem = Type.Object({
   run: Type.Optional(
     Type.String({ description: 'The run that the request has, or may have, started or changed.' }),
   ),
+  correlationId: Type.Optional(
+    Type.String({
+      description: 'For an actor call, the ID that finds its trace and its log lines.',
+    }),
+  ),
   thrownValue: ThrownValueSchema,
   thrown: Type.Optional(
     Type.Object(

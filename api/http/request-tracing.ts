@@ -1,0 +1,118 @@
+/**
+ * Traces the gateway's requests. The span of a request stands beside the run or the turn that it has caused, below the
+ * caller's span: a run outlives its request, and must not depend on a span that another process may lose.
+ */
+import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
+import {
+  type Clock,
+  type CorrelationId,
+  type IdSource,
+  inTraceOfCaller,
+  readTraceHeaders,
+  type SkeinError,
+  type TimerHandle,
+  type Timers,
+  type TraceHeaders,
+  traceparentFields,
+} from '../../contracts/index.ts';
+import { CALLER_TRACE, HTTP_ROUTE, type SpanRecord } from '../../telemetry/index.ts';
+import { CORRELATION_HEADER, TRACEPARENT_HEADER, TRACESTATE_HEADER } from '../client/protocol.ts';
+import type { ControlClient } from '../control/client.ts';
+import { REQUEST_SPANS_MAX, REQUEST_SPANS_PATH } from '../control/protocol.ts';
+import { detailOf } from './run-views.ts';
+
+/** Returns the span that has made a request, if the caller names one. */
+export const callerTraceOf = (headers: IncomingHttpHeaders): TraceHeaders | undefined =>
+  readTraceHeaders({
+    traceparent: headers[TRACEPARENT_HEADER],
+    tracestate: headers[TRACESTATE_HEADER],
+  }) ?? readTraceHeaders(headers);
+
+/** A request that has been answered. */
+export interface ServedRequest {
+  readonly response: ServerResponse;
+  /** The method and the path pattern. */
+  readonly route: { readonly method: string; readonly path: string };
+  readonly tenant: string;
+  readonly callerTrace: TraceHeaders | undefined;
+  readonly startMs: number;
+  readonly status: number;
+  readonly error: SkeinError | undefined;
+}
+
+const BATCH_MS = 200;
+const ERROR_LENGTH = 1_000;
+/** The statuses with which a turn fails. Its own span has the error. */
+const OF_CODE: ReadonlySet<number> = new Set([422, 424]);
+
+export class RequestTracing {
+  readonly #node: Pick<ControlClient, 'post'>;
+  readonly #ports: { readonly clock: Clock; readonly timers: Timers };
+  readonly #ids: IdSource;
+  #batch: SpanRecord[] = [];
+  #timer: TimerHandle | undefined;
+
+  constructor(
+    node: Pick<ControlClient, 'post'>,
+    ports: { readonly clock: Clock; readonly timers: Timers },
+    ids: IdSource,
+  ) {
+    this.#node = node;
+    this.#ports = ports;
+    this.#ids = ids;
+  }
+
+  /** Gives a request a correlation ID, which its response will have whatever happens. */
+  correlate(response: ServerResponse, callerTrace: TraceHeaders | undefined): CorrelationId {
+    const id = this.#newId(callerTrace);
+    response.setHeader(CORRELATION_HEADER, id);
+    return id;
+  }
+
+  /** Records a request that is part of a caller's trace, or whose correlation ID would otherwise find nothing. */
+  served({ response, route, tenant, callerTrace, startMs, status, error }: ServedRequest): void {
+    if (!callerTrace && (!error || OF_CODE.has(status))) return;
+    const given = correlationIdOf(response);
+    if (!callerTrace && !given) return;
+    const caller = callerTrace?.traceparent;
+    this.#batch.push({
+      traceId: given ?? this.#newId(callerTrace),
+      spanId: this.#ids.generateSpanId(),
+      parentSpanId: caller === undefined ? null : traceparentFields(caller).spanId,
+      name: `${route.method} ${route.path}`,
+      startMs,
+      endMs: this.#ports.clock.wallMs(),
+      thread: 'gateway',
+      attributes: {
+        [HTTP_ROUTE]: route.path,
+        'http.request.method': route.method,
+        'http.response.status_code': status,
+        'skein.tenant': tenant,
+        ...(error && { 'skein.error': error.code }),
+        ...(caller !== undefined && { [CALLER_TRACE]: caller }),
+      },
+      error: error ? detailOf(error).slice(0, ERROR_LENGTH) : null,
+    });
+    if (this.#batch.length >= REQUEST_SPANS_MAX) void this.flush();
+    else this.#timer ??= this.#ports.timers.after(BATCH_MS, () => void this.flush());
+  }
+
+  /** Passes the spans to a node. They are dropped if none answers, as a request must not wait for its span. */
+  async flush(): Promise<void> {
+    const spans = this.#batch;
+    this.#batch = [];
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    if (spans.length > 0) await this.#node.post(REQUEST_SPANS_PATH, { spans });
+  }
+
+  #newId(callerTrace: TraceHeaders | undefined): CorrelationId {
+    return inTraceOfCaller(this.#ids.generateTraceId() as CorrelationId, callerTrace);
+  }
+}
+
+/** Returns the ID that `correlate` has given to a request. */
+export function correlationIdOf(response: ServerResponse): string | undefined {
+  const id = response.getHeader(CORRELATION_HEADER);
+  return typeof id === 'string' ? id : undefined;
+}

@@ -1,0 +1,51 @@
+/** Shows everything in a trace: its runs, actor turns and failed requests. */
+import { printable } from '../../contracts/index.ts';
+import type { WholeTrace } from '../../runtime/index.ts';
+import { partsOfTrace, type TracePart } from '../../telemetry/trace-parts.ts';
+import { extentOf } from '../../telemetry/trace-summary.ts';
+import { bold, dim, printLine, red, wrap } from '../shared/output.ts';
+import { type Row, table, truncate } from '../shared/table.ts';
+import { LABEL_COLUMNS, TIME_COLUMNS, timeCells } from './waterfall.ts';
+
+const PARTS_MAX = 100;
+const DEPTH_MAX = 8;
+const ERROR_LENGTH = 400;
+
+/** The JSON of a part. */
+export const partSummary = ({ kind, name, depth, setIn, span }: TracePart) => ({
+  kind,
+  name,
+  depth,
+  correlationId: span.traceId,
+  runId: span.attributes['skein.run'] ?? null,
+  tenant: span.attributes['skein.tenant'] ?? null,
+  startMs: span.startMs,
+  endMs: span.endMs,
+  error: span.error,
+  setIn: setIn ?? null,
+});
+
+export function showWholeTrace({ traceId, spans, isTruncated }: WholeTrace): void {
+  const parts = partsOfTrace(spans);
+  const whole = extentOf(parts.map(({ span }) => span));
+  const rowsOf = ({ kind, name, depth, setIn, span }: TracePart): readonly Row[] => {
+    const indent = ' '.repeat(2 * Math.min(depth, DEPTH_MAX));
+    const { 'skein.run': run, 'skein.error': code, 'skein.open': isOpen } = span.attributes;
+    const label = truncate(`${indent}${kind} ${printable(name)}`, LABEL_COLUMNS);
+    const error = span.error && printable(`${code}: ${span.error}`).slice(0, ERROR_LENGTH);
+    const why = error ? wrap(error, indent.length + 2).split('\n') : [];
+    return [
+      [error ? red(label) : label, ...timeCells(span, whole, isOpen ? '…' : '')],
+      ...(run === undefined ? [] : [dim(`${indent}  ${run}`)]),
+      ...(setIn === undefined ? [] : [dim(`${indent}  a reminder that was set in trace ${setIn}`)]),
+      ...why.map((text) => `${indent}  ${red(text.trim())}`),
+    ];
+  };
+  printLine(bold(`everything in trace ${traceId}`));
+  const rows = parts.slice(0, PARTS_MAX).flatMap(rowsOf);
+  const layout = { gap: 1, right: [1], widths: [LABEL_COLUMNS, TIME_COLUMNS] };
+  for (const line of table(rows, layout)) printLine(line);
+  if (parts.length > PARTS_MAX)
+    printLine(dim(`… ${parts.length - PARTS_MAX} more; use --json to see all`));
+  if (isTruncated) printLine(dim('The trace has more runs than these, which are its oldest.'));
+}
