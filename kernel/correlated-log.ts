@@ -1,6 +1,6 @@
-/** Wraps a logger so that every line carries a correlation ID, and the ID of the caller's trace if there is one. */
 import { type CorrelationId, type Log, logIdsOf, type TraceHeaders } from '../contracts/index.ts';
 
+/** Wraps a logger so that every line carries a correlation ID, and the ID of the caller's trace if there is one. */
 export function correlated(
   log: Log,
   correlationId: CorrelationId,

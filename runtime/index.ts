@@ -90,9 +90,11 @@ export { workOf } from './observability/cluster-work.ts';
 export { distinctAlerts } from './observability/distinct-alerts.ts';
 export type { NodeActivity } from './observability/node-activity.ts';
 export { INGESTION_SKILLS } from './observability/node-indicators.ts';
+export { deduplicateSpans, SpanRecordSchema } from './observability/node-traces.ts';
 export type { HotKey } from './observability/node-work.ts';
 export { addOutcomes } from './observability/recent-outcomes.ts';
 export { DISPATCH_SECONDS } from './observability/run-metrics.ts';
+export { tracingOf, type WholeTrace } from './observability/whole-trace.ts';
 export {
   type FailingRetry,
   fairlyLimited,
@@ -101,8 +103,6 @@ export {
   type RunBacklog,
   type WorkReport,
 } from './observability/work-report.ts';
-export { deduplicateSpans, SpanRecordSchema } from './observability/node-traces.ts';
-export type { WholeTrace } from './observability/whole-trace.ts';
 export type { AuditEvent } from './policy/audit-operator.ts';
 export { auditTo } from './policy/audit-operator.ts';
 export {

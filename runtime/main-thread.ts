@@ -9,7 +9,7 @@ import {
   ThreadGroup,
   treeOf,
 } from '../supervisor/index.ts';
-import { type SpanRecord, SpanStore, TurnSpans } from '../telemetry/index.ts';
+import { NO_TRACING, type SpanRecord, SpanStore, TurnSpans } from '../telemetry/index.ts';
 import type { NodeOptions } from './node-options.ts';
 import type { NodePorts } from './node-ports.ts';
 import { threadsLinked } from './node-threads.ts';
@@ -30,6 +30,7 @@ export interface MainThread {
   readonly supervisor: ActorRef;
   /** The spans of all threads that are still in memory. */
   readonly spans: LiveSpans;
+  readonly isTracing: boolean;
   /** The messages of runs that were dispatched in time, and the others. */
   readonly dispatches: RecentOutcomes;
   /** The cluster's secrets, which all threads read. */
@@ -105,6 +106,7 @@ export function startMainThread(
       add: (more) => spans.add(more),
       takeTurn: (id) => ofTurns.take(id),
     },
+    isTracing: tracing !== NO_TRACING,
     linked: () => threadsLinked(system, names),
     close: async () => {
       await group.close();

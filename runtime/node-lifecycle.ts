@@ -118,7 +118,7 @@ export class NodeLifecycle {
     rules.close();
     await parts.traces.close();
     await parts.virtual?.close();
-    await parts.tracing.turns.settle();
+    await parts.tracing.turns?.settle();
     await this.#endExport();
     rules.flushAudit();
     await parts.names.close();
@@ -193,7 +193,7 @@ export class NodeLifecycle {
     if (!virtual.ok) return virtual;
     parts.virtual = virtual.value;
     parts.work.observe(virtual.value.actors);
-    virtual.value.actors.observeTurns(parts.tracing.turns.addTurn);
+    if (parts.tracing.turns) virtual.value.actors.observeTurns(parts.tracing.turns.addTurn);
     parts.admission.onDrain(() => virtual.value.actors.yieldAll());
     return virtual;
   }

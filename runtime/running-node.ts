@@ -73,7 +73,7 @@ export class RunningNode implements SkeinNode {
   readonly #executeWhenAdmitted: ReturnType<typeof withQuotaWaits>;
   readonly halts: SkeinNode['halts'];
   readonly trace: SkeinNode['trace'];
-  readonly tracing: SkeinNode['tracing'];
+  readonly tracing: NonNullable<SkeinNode['tracing']>;
   readonly runs: SkeinNode['runs'];
   readonly faults: SkeinNode['faults'];
   readonly deployments: SkeinNode['deployments'];
@@ -134,10 +134,7 @@ export class RunningNode implements SkeinNode {
     this.names = parts.names;
     this.halts = parts.services.halts;
     this.trace = parts.tracing.trace;
-    this.tracing = {
-      whole: parts.tracing.whole,
-      addRequests: (spans) => parts.tracing.turns.addRequests(spans),
-    };
+    this.tracing = parts.tracing;
     const readStream = parts.clusterRuns?.readStream ?? parts.runs.streams.read;
     const isClosing = (): boolean => this.#closing !== undefined;
     this.runs = Object.assign(parts.control, runStreams(readStream, main.system, isClosing));
@@ -274,8 +271,8 @@ export class RunningNode implements SkeinNode {
     return this.#parts.actors;
   }
 
-  readonly askExposed: SkeinNode['askExposed'] = (message, correlationId) =>
-    this.actors.askAs({ isApi: true, correlationId }, message);
+  readonly askExposed: SkeinNode['askExposed'] = (message, trace) =>
+    this.actors.askAs({ isApi: true, correlationId: trace?.correlationId }, message);
 
   readonly execute: SkeinNode['execute'] = (
     request,

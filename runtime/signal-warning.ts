@@ -3,7 +3,7 @@
 import type { Log } from '../contracts/index.ts';
 import type { RunControl } from '../runs/index.ts';
 
-const FIELDS: readonly string[] = ['by', 'value', 'idempotencyKey'];
+const FIELDS: readonly string[] = ['by', 'value', 'idempotencyKey', 'callerTrace'];
 
 const isBareValue = (sent: unknown): boolean =>
   sent !== undefined &&

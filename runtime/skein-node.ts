@@ -11,7 +11,6 @@ import type {
 import type { ActorNames, VirtualActors } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
-  CorrelationId,
   Json,
   NodeId,
   RemovalOptions,
@@ -19,6 +18,7 @@ import type {
   Result,
   SkillPackage,
   StructuredOutcome,
+  TraceContext,
 } from '../contracts/index.ts';
 import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
 import type { ToolDescription } from '../runs/code/index.ts';
@@ -54,7 +54,7 @@ import type { ClusterNodes } from './members/cluster-nodes.ts';
 import type { ClusterWork } from './observability/cluster-work.ts';
 import type { NodeActivity } from './observability/node-activity.ts';
 import type { Trace } from './observability/node-traces.ts';
-import type { NodeTracing } from './observability/node-tracing.ts';
+import type { TracingApi } from './observability/whole-trace.ts';
 import type { PolicyStatus } from './policy/node-policy.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
@@ -135,7 +135,7 @@ export interface SkeinNode {
   /** @internal Calls an actor for the HTTP API or the CLI, if its type exposes the method. */
   readonly askExposed: (
     message: ActorMessage,
-    correlationId?: CorrelationId,
+    trace?: Pick<TraceContext, 'correlationId'>,
   ) => Promise<Result<Json>>;
   /** @internal Lists and inspects the cluster's actors as a tenant sees them. */
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;
@@ -309,7 +309,7 @@ export interface SkeinNode {
    */
   readonly trace: Trace;
   /** @internal Finds everything in a trace, and takes the spans of a gateway's requests. */
-  readonly tracing: Pick<NodeTracing, 'whole'> & Pick<NodeTracing['turns'], 'addRequests'>;
+  readonly tracing?: TracingApi;
   /**
    * Copies the data directory into a new folder while the node runs. The streams of an external NATS
    * are not copied: use `skein backup` for those. Fails with FILE_UNWRITABLE.

@@ -24,9 +24,6 @@ export function isSampled(
   return Number.parseInt(traceId.slice(-8), 16) / 2 ** 32 < ratio;
 }
 
-/** The prefix of the exported name of an HTTP request. */
-export const FETCH = 'fetch ';
-
 const RUNTIME_NAMES = /^(ask|turn|mailbox|thread hop|sandbox call|plain call|host call log)\b/;
 /** A shorter wait explains nothing about a request. */
 const WAIT_MS_MIN = 10;
@@ -40,6 +37,9 @@ function isOfRuntime(span: SpanRecord): boolean {
   return isPlaceholder || RUNTIME_NAMES.test(name);
 }
 
+/** The targets of these routes are names that the application has chosen. */
+const NAMED_ROUTES: ReadonlySet<unknown> = new Set(['skill', 'tool', 'actor', 'workflow']);
+
 /** A step of a workflow has a number for its ID, so it is named after what it calls. */
 function subjectOf({ attributes }: SpanRecord): string {
   const { 'skein.target': target, 'skein.via': via, 'skein.step': step } = attributes;
@@ -50,12 +50,15 @@ function nameOf(span: SpanRecord, parent: SpanRecord | undefined): string {
   const { name, attributes } = span;
   const { 'skein.plan': plan, 'skein.via': via, 'skein.target': target } = attributes;
   if (name === 'run' && plan !== undefined) return `run ${plan}`;
-  if (name.startsWith('step ') && via) return target ? `${via} ${target}` : String(via);
+  if (name.startsWith('step ') && via)
+    return NAMED_ROUTES.has(via) ? `${via} ${target}` : `step ${subjectOf(span)}`;
   if (name.startsWith('attempt ') && parent) return `attempt ${subjectOf(parent)}`;
-  if (!name.startsWith(`${HOST_CALL}http.`)) return name;
-  // The detail is the URL, followed by the error if there is one.
+  if (!name.startsWith(HOST_CALL)) return name;
+  const call = name.slice(HOST_CALL.length);
+  // The detail of an HTTP request is its URL, followed by the error if there is one.
   const [url = ''] = String(attributes['skein.detail']).split(' ', 1);
-  return `${FETCH}${URL.parse(url)?.host ?? 'with an invalid URL'}`;
+  const host = call.startsWith('http.') ? URL.parse(url)?.host : undefined;
+  return host ? `${call} ${host}` : call;
 }
 
 /** Returns the spans of one run, turn or request as they are exported. */

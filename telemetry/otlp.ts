@@ -11,7 +11,6 @@ import {
 import type { Resource } from '@opentelemetry/resources';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace';
 import { type Log, type NodeId, reasonOf, traceparentFields } from '../contracts/index.ts';
-import { FETCH } from './exported-spans.ts';
 import type { LogLine } from './log-line.ts';
 import type { MetricPush } from './metrics.ts';
 import {
@@ -205,7 +204,7 @@ function spanKindOf({ name, attributes }: SpanRecord): SpanKind {
   const trigger = attributes['skein.trigger'];
   if (HTTP_ROUTE in attributes || trigger === 'call') return SpanKind.SERVER;
   if (trigger !== undefined) return SpanKind.CONSUMER;
-  const isRequest = name.startsWith(`${HOST_CALL}http`) || name.startsWith(FETCH);
+  const isRequest = name.replace(HOST_CALL, '').startsWith('http.');
   return isRequest ? SpanKind.CLIENT : SpanKind.INTERNAL;
 }
 

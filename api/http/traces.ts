@@ -12,6 +12,7 @@ import {
 import { operation } from './operation.ts';
 import { detailOf } from './run-views.ts';
 import { tenantRun, withNodeNames } from './tenant-runs.ts';
+import { withVisibleTurns } from './visible-turns.ts';
 
 const text = Type.String();
 const textOrNull = Type.Union([text, Type.Null()]);
@@ -105,7 +106,8 @@ export const TRACE = operation('traceRun', {
     const found = await tenantRun(request, request.name);
     if (!found.ok) return found;
     const { correlationId } = found.value.run;
-    const spans = await request.node.get<readonly SpanRecord[]>(`/v1/traces/${correlationId}`);
+    const all = await request.node.get<readonly SpanRecord[]>(`/v1/traces/${correlationId}`);
+    const spans = all.ok ? await withVisibleTurns(request, all.value) : all;
     if (!spans.ok) return spans;
     const startedMs = runIn(spans.value)?.startMs ?? 0;
     const trace = {

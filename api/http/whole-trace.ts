@@ -1,4 +1,5 @@
 /** Everything in one trace, as the HTTP API presents it. */
+
 import Type, { type Static } from 'typebox';
 import { closed, type ErrorCode, failure, type Result, success } from '../../contracts/index.ts';
 import type { WholeTrace } from '../../runtime/index.ts';
@@ -6,6 +7,7 @@ import { partsOfTrace, type TracePart } from '../../telemetry/index.ts';
 import { hasRole } from './api-keys.ts';
 import { operation } from './operation.ts';
 import { detailOf } from './run-views.ts';
+import { withVisibleTurns } from './visible-turns.ts';
 
 const text = Type.String();
 const orNull = (description: string) => Type.Union([text, Type.Null()], { description });
@@ -74,15 +76,18 @@ export const WHOLE_TRACE = operation('getTrace', {
     "Lists the runs, actor turns and failed requests in a trace, by its ID or the correlation ID of any of them. Only an admin sees other tenants' parts.",
   answer: WholeTraceSchema,
   isCostly: true,
-  handle: async ({ node, caller, name }): Promise<Result<WholeTraceView>> => {
+  handle: async (request): Promise<Result<WholeTraceView>> => {
+    const { node, caller, name } = request;
     const id = name.toLowerCase();
     const missing = failure('TRACE_NOT_FOUND', { correlationId: name.slice(0, 80) });
     if (!/^[0-9a-f]{32}$/.test(id)) return missing;
     const tenant = hasRole(caller.role, 'admin') ? undefined : caller.tenant;
     const found = await node.post<WholeTrace>('/v1/traces', { id, tenant });
     if (!found.ok) return found;
-    const { traceId, spans, isTruncated } = found.value;
-    const parts = partsOfTrace(spans).map(viewOf);
+    const { traceId, isTruncated } = found.value;
+    const spans = await withVisibleTurns(request, found.value.spans);
+    if (!spans.ok) return spans;
+    const parts = partsOfTrace(spans.value).map(viewOf);
     return parts.length > 0 ? success({ traceId, parts, isTruncated }) : missing;
   },
 });

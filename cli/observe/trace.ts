@@ -1,5 +1,6 @@
 /** `skein trace` shows one trace and where its time went. `skein traces` lists recent ones. */
 
+import { isUnknownRoute } from '../../api/control/protocol.ts';
 import {
   counted,
   DEFAULT_TENANT,
@@ -13,7 +14,7 @@ import {
 import { realPorts } from '../../host/index.ts';
 import type { WholeTrace } from '../../runtime/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
-import { partKindOf } from '../../telemetry/span-attributes.ts';
+import { exportedTraceIdOf, partKindOf } from '../../telemetry/span-attributes.ts';
 import { partsOfTrace } from '../../telemetry/trace-parts.ts';
 import { firstFailure, runIn, timeBreakdown } from '../../telemetry/trace-summary.ts';
 import { inState, outcomeText, shownStateOf } from '../runs/run-states.ts';
@@ -53,26 +54,28 @@ export async function traceCommand(wanted: string, options: TraceOptions): Promi
   if (!first && wanted !== '-') await warnOfMissingNodes(options.data);
   if (!first)
     return reportError(failure('TRACE_NOT_FOUND', { correlationId: wanted }).error, options.json);
+  const root = spans.find(partKindOf);
+  const traceId = root ? exportedTraceIdOf(root) : first.traceId;
   const parts = partsOfTrace(whole?.spans ?? spans);
-  const { traceId: correlationId } = first;
-  const { traceId = correlationId, isTruncated = false } = whole ?? {};
   if (options.json) {
-    const outline = { traceId, parts: parts.map(partSummary), isTruncated };
-    printJson({ correlationId, ...summarise(spans), tree: spans, ...outline });
+    const outline = {
+      traceId,
+      parts: parts.map(partSummary),
+      isTruncated: whole?.isTruncated === true,
+    };
+    printJson({ correlationId: first.traceId, ...summarise(spans), tree: spans, ...outline });
     return 0;
   }
   const named = await withNodeNames(spans, options.data);
-  const hasRun = runIn(named) !== undefined;
-  if (options.explain && hasRun)
-    for (const sentence of explanation(named)) printLine(wrap(sentence, 0));
+  const isBrief = options.explain && runIn(named);
+  if (isBrief) for (const sentence of explanation(named)) printLine(wrap(sentence, 0));
   else showTrace(named, options.all);
-  const hasMore =
-    traceId !== correlationId ||
-    parts.some(({ span, setIn }) => span.traceId !== correlationId || setIn);
-  if (whole && hasMore && !(options.explain && hasRun)) {
+  const hasMore = parts.some(({ span, setIn }) => span.traceId !== first.traceId || setIn);
+  if (whole && hasMore && !isBrief) {
     printLine();
     showWholeTrace(whole);
-  }
+  } else if (!whole && traceId !== first.traceId)
+    printNote(`For everything in its trace: skein trace ${traceId}`);
   const next = nextStep(named);
   if (next) printNote(next);
   return 0;
@@ -178,7 +181,7 @@ const pasted = (id: string): string =>
 interface Found {
   /** The spans of one correlation ID. */
   readonly spans: readonly SpanRecord[];
-  /** Undefined unless a running node of this release has answered. */
+  /** Set if the ID was that of a whole trace, and a running node has answered. */
   readonly whole?: WholeTrace | undefined;
 }
 
@@ -214,8 +217,12 @@ async function spansOfNode(text: string, dataDir: string): Promise<Result<Found>
     const { askStopped } = await import('../shared/temporary-node.ts');
     return alone(await askStopped(dataDir, { kind: 'trace', trace: wanted }));
   }
-  const whole = spans.ok ? await client.post<WholeTrace>('/v1/traces', { id: wanted }) : undefined;
-  if (!spans.ok || !whole?.ok) return alone(spans);
+  const root = spans.ok ? spans.value.find(partKindOf) : undefined;
+  if (!spans.ok || (root && exportedTraceIdOf(root) !== wanted)) return alone(spans);
+  const whole = await client.post<WholeTrace>('/v1/traces', { id: wanted });
+  // What one correlation ID has is worth showing without the rest, which a node of release 454d930a cannot find.
+  if (!whole.ok)
+    return spans.value.length > 0 || isUnknownRoute(whole.error) ? alone(spans) : whole;
   const own = spans.value.length > 0 ? spans.value : firstOf(whole.value);
   return success({ spans: own, whole: whole.value });
 }

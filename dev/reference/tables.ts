@@ -129,7 +129,7 @@ also has a per-signal form, such as \`OTEL_EXPORTER_OTLP_TRACES_ENDPOINT\`.
 | \`OTEL_EXPORTER_OTLP_HEADERS\`, \`_TIMEOUT\`, \`_COMPRESSION\`, and the certificate variables | As in the OpenTelemetry specification. |
 | \`OTEL_METRIC_EXPORT_INTERVAL\`, \`OTEL_METRIC_EXPORT_TIMEOUT\` | The period and timeout of metric export. |
 | \`OTEL_SERVICE_NAME\`, \`OTEL_RESOURCE_ATTRIBUTES\` | The resource attributes. |
-| \`OTEL_TRACES_SAMPLER\`, \`OTEL_TRACES_SAMPLER_ARG\` | Sampling, applied after a run has finished. Failed and slow runs are always exported. |
+| \`OTEL_TRACES_SAMPLER\`, \`OTEL_TRACES_SAMPLER_ARG\` | Sampling, applied on export. Failed and slow runs, and failed turns, are exported regardless. |
 | \`OTEL_SDK_DISABLED\` | \`true\` disables all export. |
 
 Skein ignores \`OTEL_NODE_RESOURCE_DETECTORS\` (the detectors would expose the command line), \`OTEL_BSP_*\` and \`OTEL_BLRP_*\` (Skein

@@ -1,13 +1,13 @@
 /** Connects the parts that record, store and find a node's traces. */
 import type { MemberReport } from '../../cluster/index.ts';
-import { type Journal, type Result, type RunId, traceKeyOf } from '../../contracts/index.ts';
+import { type Journal, type RunId, traceKeyOf } from '../../contracts/index.ts';
 import { type RunTable, StoredTraces, spansIn, traceIn } from '../../runs/index.ts';
 import { readSpanFiles, runIn, type SpanRecord } from '../../telemetry/index.ts';
 import type { NodeBase } from '../services/node-services.ts';
 import { deduplicateSpans, startTraces, type Trace } from './node-traces.ts';
 import { SpanQueue } from './span-queue.ts';
 import { TurnTraces } from './turn-traces.ts';
-import { type WholeTrace, type WholeTraceParts, wholeTrace } from './whole-trace.ts';
+import { type TracingApi, type WholeTraceParts, wholeTrace } from './whole-trace.ts';
 
 type SpanEvents = Parameters<typeof spansIn>[0];
 
@@ -25,11 +25,11 @@ interface SharedSpans {
 }
 
 /** The traces of a node. */
-export interface NodeTracing {
+export interface NodeTracing extends TracingApi {
   readonly trace: Trace;
-  readonly whole: (id: string, tenant?: string) => Promise<Result<WholeTrace>>;
   readonly runs: StoredTraces;
-  readonly turns: TurnTraces;
+  /** Undefined if tracing is off. */
+  readonly turns: TurnTraces | undefined;
   /** Undefined unless traces are exported. */
   readonly queue: SpanQueue | undefined;
 }
@@ -42,7 +42,9 @@ export function openTracing(
   const exported = opened.otlp?.traces
     ? { config: opened.otlp, queue: new SpanQueue() }
     : undefined;
-  const turns = new TurnTraces({ dataDir, clock, timers, live, exported });
+  const turns = main.isTracing
+    ? new TurnTraces({ dataDir, clock, timers, live, exported })
+    : undefined;
   const inFiles = async (wanted: Parameters<typeof readSpanFiles>[1]) =>
     dataDir === 'memory' ? [] : readSpanFiles(dataDir, wanted);
   const kept = async (id: string): Promise<readonly SpanRecord[]> => {
@@ -57,7 +59,7 @@ export function openTracing(
   const traces = startTraces({
     system,
     members,
-    live: { ...live, flush: async () => void (await Promise.all([live.flush(), turns.settle()])) },
+    live: { ...live, flush: async () => void (await Promise.all([live.flush(), turns?.settle()])) },
     kept,
     turnsOf: (id) => inFiles({ id, start: traceKeyOf(id) }),
   });
@@ -72,6 +74,7 @@ export function openTracing(
   return {
     trace: traces.trace,
     whole: (id, tenant) => wholeTrace({ ...traces, searchRuns }, id, tenant),
+    addRequests: (spans) => turns?.addRequests(spans),
     runs,
     turns,
     queue: exported?.queue,

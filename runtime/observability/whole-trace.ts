@@ -1,5 +1,11 @@
 /** Gathers everything in one trace, whose runs, turns and requests each have a correlation ID of their own. */
-import { DEFAULT_TENANT, isInTrace, type Result, success } from '../../contracts/index.ts';
+import {
+  DEFAULT_TENANT,
+  invariant,
+  isInTrace,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import type { RunFilter, RunSummary } from '../../runs/index.ts';
 import { exportedTraceIdOf, partKindOf, type SpanRecord } from '../../telemetry/index.ts';
 import { deduplicateSpans, type Traces } from './node-traces.ts';
@@ -10,6 +16,19 @@ export interface WholeTrace {
   readonly spans: readonly SpanRecord[];
   /** The trace has more runs than the oldest ones, which are here. */
   readonly isTruncated: boolean;
+}
+
+/** What a node offers to its gateway and to the CLI. */
+export interface TracingApi {
+  readonly whole: (id: string, tenant?: string) => Promise<Result<WholeTrace>>;
+  /** Takes the spans of a gateway's requests. */
+  readonly addRequests: (spans: readonly SpanRecord[]) => void;
+}
+
+/** The field is optional only for programs that implement the type of a node themselves. */
+export function tracingOf({ tracing }: { readonly tracing?: TracingApi }): TracingApi {
+  invariant(tracing, 'a running node traces its work');
+  return tracing;
 }
 
 export interface WholeTraceParts extends Pick<Traces, 'trace' | 'turnsOf'> {

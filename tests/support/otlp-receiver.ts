@@ -15,6 +15,8 @@ export interface ReceivedSpan {
   readonly startMs: number;
   readonly endMs: number;
   readonly isError: boolean;
+  /** The linked spans, as `TRACE-SPAN`. */
+  readonly links: readonly string[];
   /** `service.instance.id`. */
   readonly node: string;
 }
@@ -71,6 +73,9 @@ const spansIn = (body: Buffer): readonly ReceivedSpan[] =>
         startMs: msOf(span, 7),
         endMs: msOf(span, 8),
         node,
+        links: all(span, 13).map((link) =>
+          [1, 2].map((at) => bytesOf(link, at).toString('hex')).join('-'),
+        ),
         isError: all(span, 15)[0]?.get(3)?.[0] === 2,
       }));
   });
@@ -82,11 +87,11 @@ const metricsIn = (body: Buffer): readonly string[] =>
     .flatMap((scope) => all(scope, 2))
     .map((metric) => textOf(metric, 1));
 
-const logsIn = (body: Buffer): readonly string[] =>
+const logsIn = (body: Buffer): readonly (readonly [body: string, traceId: string])[] =>
   all(fieldsIn(body), 1)
     .flatMap((ofResource) => all(ofResource, 2))
     .flatMap((scope) => all(scope, 2))
-    .map((record) => textOf(all(record, 5)[0], 1));
+    .map((record) => [textOf(all(record, 5)[0], 1), bytesOf(record, 9).toString('hex')]);
 
 export interface OtlpReceiver {
   readonly url: string;
@@ -94,6 +99,8 @@ export interface OtlpReceiver {
   readonly metrics: Set<string>;
   /** The bodies of the log records. */
   readonly logs: string[];
+  /** The trace ID of the last log record with each body. */
+  readonly traceIdsOfLogs: Map<string, string>;
   /** The response status, initially 200. With any other status the data is discarded. */
   status: number;
   /** Further headers of every response. */
@@ -117,7 +124,10 @@ export async function startOtlpReceiver(): Promise<OtlpReceiver> {
         if (request.url === '/v1/traces') receiver.spans.push(...spansIn(body));
         if (request.url === '/v1/metrics')
           for (const name of metricsIn(body)) receiver.metrics.add(name);
-        if (request.url === '/v1/logs') receiver.logs.push(...logsIn(body));
+        for (const [line, traceId] of request.url === '/v1/logs' ? logsIn(body) : []) {
+          receiver.logs.push(line);
+          receiver.traceIdsOfLogs.set(line, traceId);
+        }
       }
       response.writeHead(receiver.status, {
         'content-type': 'application/x-protobuf',
@@ -132,6 +142,7 @@ export async function startOtlpReceiver(): Promise<OtlpReceiver> {
     spans: [],
     metrics: new Set(),
     logs: [],
+    traceIdsOfLogs: new Map(),
     status: 200,
     headers: {},
     responses: new Map(),

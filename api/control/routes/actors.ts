@@ -64,7 +64,9 @@ export const ACTOR_ROUTES: readonly Route[] = [
     {
       node: async (node, { body: { call, message, correlationId } }) => {
         const permitted = await node.query({ kind: 'permit', ...call });
-        return permitted.ok ? node.askExposed(message as ActorMessage, correlationId) : permitted;
+        return permitted.ok
+          ? node.askExposed(message as ActorMessage, correlationId && { correlationId })
+          : permitted;
       },
       group: oneNode,
     },

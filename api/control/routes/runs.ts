@@ -26,6 +26,7 @@ import {
   type SkeinNode,
   SpanRecordSchema,
   TriggerRequestSchema,
+  tracingOf,
 } from '../../../runtime/index.ts';
 import { HALT_TEXT_MAX } from '../../../sandbox/index.ts';
 import { anyNode, oneNode, owningNode, queryGroup, traceOfGroup } from '../group-queries.ts';
@@ -186,7 +187,7 @@ export const RUN_ROUTES: readonly Route[] = [
       tenant: Type.Optional(Type.String()),
     }),
     {
-      node: ({ tracing }, { body }) => tracing.whole(body.id, body.tenant),
+      node: (node, { body }) => tracingOf(node).whole(body.id, body.tenant),
       group: oneNode,
     },
   ),
@@ -194,7 +195,10 @@ export const RUN_ROUTES: readonly Route[] = [
     REQUEST_SPANS_PATH,
     closed({ spans: Type.Array(SpanRecordSchema, { maxItems: REQUEST_SPANS_MAX }) }),
     {
-      node: ({ tracing }, { body }) => success(tracing.addRequests(body.spans) ?? {}),
+      node: (node, { body }) => {
+        tracingOf(node).addRequests(body.spans);
+        return success({});
+      },
       group: oneNode,
     },
   ),

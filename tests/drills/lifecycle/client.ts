@@ -1,10 +1,12 @@
 /** Sends requests and reads reports through the public API of the nodes, and records both. */
+
 import type { SimulatedTime } from '../../../chaos/environment/index.ts';
 import { type Result, success, within } from '../../../contracts/index.ts';
 import type { ExecuteRequest } from '../../../runs/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import type { Fleet } from './fleet.ts';
 import { type History, isOpen, nameOf, type Report, type Request } from './history.ts';
+import { traceIdOfJob } from './scenario.ts';
 
 type Subject = Pick<Request, 'kind' | 'job' | 'signal'>;
 export type Trace = (what: string, details?: unknown) => void;
@@ -38,7 +40,10 @@ export class Client {
           this.started.set(subject.job, { runId: event.runId, request });
         resolve(success(event.runId));
       };
-      void node.execute({ ...request, grants: GRANTS }, onEvent, left.signal).then(resolve);
+      const callerTrace = { traceparent: `00-${traceIdOfJob(subject.job)}-${'1'.repeat(16)}-01` };
+      void node
+        .execute({ ...request, callerTrace, grants: GRANTS }, onEvent, left.signal)
+        .then(resolve);
       return promise.finally(() => left.abort());
     });
   }

@@ -195,6 +195,7 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
     starting('plain', 1, { kind: 'credit' }, { kind: 'spawn' }),
     { kind: 'reuse ID', after: 'erasure', job: 'j2' },
   ]),
+  runsStayInTheirTrace: bug(withRequests({ callerTrace: undefined }), [starting('plain', 1)]),
   schedulesWait: bug(skipsOverlaps, [{ kind: 'wait', ms: 270_000 }], { scheduledRunMs: 130_000 }),
   runsSettle: bug(
     withRuns(() => ({ resume: acknowledge })),

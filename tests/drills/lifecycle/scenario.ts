@@ -1,4 +1,5 @@
 /** A scenario is plain data, so that it can be printed, shrunk and replayed. */
+import { hash } from 'node:crypto';
 import type { WorkflowName } from './releases.ts';
 
 /** `charge` must not be repeated, `invoice` comes and goes, and `chrage` never exists. */
@@ -79,6 +80,8 @@ export const SCHEDULE_PERIOD_MS = 120_000;
 
 /** Returns the ID of the job that a client started, given the path of a step or the ID of a child. */
 export const rootOf = (path: string): string => path.split('/')[0];
+
+export const traceIdOfJob = (job: string): string => hash('md5', job);
 
 /** Returns the steps of one run with their paths, including those in parallel branches. */
 export function stepsOf({ id, round = 0, rounds }: Job): [string, Step][] {

@@ -92,7 +92,7 @@ async function run(headers: Record<string, string>) {
 /** Waits for the export of a trace, and returns the spans of its runs. */
 async function exported(traceId: string, runs = 1) {
   const spans = () => collector.spans.filter((span) => span.traceId === traceId);
-  const roots = () => spans().filter(({ name }) => name === 'run');
+  const roots = () => spans().filter(({ name }) => name.startsWith('run '));
   await until('the runs are exported', () => roots().length === runs);
   return roots();
 }
@@ -184,11 +184,13 @@ it.each([
   },
 );
 
-it('an actor’s requests carry the trace of its caller', async () => {
+it('an actor’s requests continue the trace of its caller', async () => {
   const message = { key: 'a', type: 'read', payload: `http://${host}/actor` };
   const response = await post('/v1/actors/reader', message, { traceparent: parentIn('6') });
   expect(await response.json()).toEqual({ reply: 200 });
-  expect(received.get('/actor')?.traceparent).toBe(parentIn('6'));
+  expect(await until('the turn is exported', () => parentOf('/actor'))).toBe('turn reader.read');
+  const turn = collector.spans.find(({ name }) => name === 'turn reader.read');
+  expect(turn).toMatchObject({ traceId: traceIdOf('6'), parentSpanId: SPAN });
 });
 
 it('a child workflow, and the actor that it calls, stay in the trace', async () => {
@@ -205,5 +207,5 @@ it('a child workflow, and the actor that it calls, stay in the trace', async () 
   const outcome = await node.execute({ ...request, grants });
   expect(outcome, JSON.stringify(outcome)).toMatchObject({ ok: true, value: 200 });
   await exported(traceIdOf('9'), 2);
-  expect(parentOf('/child')).toBeDefined();
+  expect(await until('the turn is exported', () => parentOf('/child'))).toBe('turn reader.read');
 });

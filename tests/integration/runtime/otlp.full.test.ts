@@ -16,7 +16,13 @@ let node: SkeinNode;
 
 const start = async (): Promise<SkeinNode> => {
   const log = { level: 'silent', format: 'json' } as const;
-  const started = await startNode({ dataDir, threads: 1, warmHosts: 0, log });
+  const started = await startNode({
+    dataDir,
+    threads: 1,
+    warmHosts: 0,
+    log,
+    exportSpans: 'legacy',
+  });
   if (!started.ok) throw new Error(started.error.message);
   return started.value;
 };

@@ -45,6 +45,7 @@ function leaderWith(counts: Record<string, number>) {
     notices,
     data,
     copies: new LocalCopies({
+      logFolders: [],
       node: 'a',
       log: notices,
       timers,

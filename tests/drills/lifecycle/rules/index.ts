@@ -10,6 +10,7 @@ import * as reusedIds from './reused-ids.ts';
 import * as schedules from './schedules.ts';
 import * as signals from './signals.ts';
 import * as toolLimits from './tool-limits.ts';
+import * as traces from './traces.ts';
 
 export interface Violation {
   readonly rule: string;
@@ -26,6 +27,7 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...messages,
   ...reusedIds,
   ...schedules,
+  ...traces,
   ...liveness,
 };
 
