@@ -135,7 +135,7 @@ export interface SkeinNode {
   /** @internal Calls an actor for the HTTP API or the CLI, if its type exposes the method. */
   readonly askExposed: (
     message: ActorMessage,
-    trace?: Pick<TraceContext, 'correlationId'>,
+    trace?: Partial<TraceContext>,
   ) => Promise<Result<Json>>;
   /** @internal Lists and inspects the cluster's actors as a tenant sees them. */
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;

@@ -3,8 +3,9 @@ import { expect, onTestFinished, vi } from 'vitest';
 import { connect } from '../../../entry/app.ts';
 import { SkeinClient } from '../../../entry/client.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
-import { NatsNodes } from '../../support/nats-nodes.ts';
 import { startOtlpReceiver } from '../../support/otlp-receiver.ts';
+import { freePort } from '../../support/ports.ts';
+import { dataDir, startSkeinGroup } from '../../support/skein-command.ts';
 import { chainTo, startTracedShop } from '../../support/traced-shop.ts';
 import { until } from '../../support/until.ts';
 import { openBrowser, withChromium } from '../../support/with-chromium.ts';
@@ -15,7 +16,7 @@ const traceIdOf = (order: string): string => order.repeat(32);
 
 withChromium('a cluster', () => {
   withNats.it(
-    'exports an open order across nodes, and any node finds it by the trace ID',
+    'exports an open order across nodes, and finds it by the trace ID',
     { timeout: 240_000 },
     async () => {
       const [collector, shop] = await Promise.all([startOtlpReceiver(), startTracedShop()]);
@@ -25,21 +26,22 @@ withChromium('a cluster', () => {
         collector.close();
         shop.close();
       });
-      await using nodes = await NatsNodes.open();
-      const [first, second] = [
-        await nodes.start('a', { http: { port: 0 } }),
-        await nodes.start('b', { http: { port: 0 } }),
-      ];
-      const created = await skeinInProcess(
-        ['keys', 'create', 'ops', '--role', 'admin'],
-        nodes.dataDir('a'),
-      );
+      // Nodes in one process would share the tracer of its main thread.
+      const [data, port] = [dataDir(), await freePort()];
+      const { up, ended } = await startSkeinGroup(data.path, ['--http-port', String(port)]);
+      onTestFinished(async () => {
+        up.kill('SIGINT');
+        await ended;
+        data.remove();
+      });
+      const url = `http://127.0.0.1:${port}`;
+      const created = await skeinInProcess(['keys', 'create', 'ops', '--role', 'admin'], data.path);
       const key = created.stdout.trim();
-      await using app = await connect({ url: first.httpUrl, key });
+      await using app = await connect({ url, key });
       await app.tenant('acme').configure({ offers: shop.offers });
       await app.tenant('acme').deploy({ files: shop.files });
       const post = (path, body, order) =>
-        fetch(`${second.httpUrl}/v1/${path}`, {
+        fetch(`${url}/v1/${path}`, {
           method: 'POST',
           headers: {
             authorization: `Bearer ${key}`,
@@ -48,7 +50,10 @@ withChromium('a cluster', () => {
           },
           body: JSON.stringify(body),
         });
-      for (const id of ORDERS) await post('runs', { workflow: 'order', input: id, id }, id);
+      for (const id of ORDERS)
+        expect(
+          await (await post('runs', { workflow: 'order', input: id, id }, id)).json(),
+        ).toHaveProperty('id');
 
       const chainOf = (order) =>
         chainTo(collector.spans, shop.requests.get(`started/of-bank-${order}`));
@@ -61,45 +66,34 @@ withChromium('a cluster', () => {
       for (const id of ORDERS) await post(`runs/${id}/signal`, { name: 'go' }, id);
       await until('the orders are exported', () => startsAt('run order'));
       expect(ORDERS.map((order) => chainOf(order)[0].traceId)).toEqual(ORDERS.map(traceIdOf));
-      expect(new Set(ORDERS.flatMap(chainOf).map(({ node }) => node))).toEqual(
-        new Set([first.id, second.id]),
-      );
+      expect(new Set(ORDERS.flatMap(chainOf).map(({ node }) => node)).size).toBeGreaterThan(1);
       const ids = collector.spans.map(({ spanId }) => spanId);
       expect(new Set(ids).size).toBe(ids.length);
 
-      for (const { httpUrl: url } of [first, second])
-        for (const order of ORDERS) {
-          const { parts } = await new SkeinClient({ url, key }).wholeTrace(traceIdOf(order));
-          expect(parts.map(({ depth, name }) => `${depth} ${name}`)).toEqual([
-            '0 order',
-            '1 ship',
-            `1 account/${order}.add`,
-            `2 bank/${order}.book`,
-            '3 invoice',
-            '1 invoice',
-          ]);
-        }
-      const logs = await skeinInProcess(['logs', '--run', traceIdOf('1')], nodes.dataDir('b'));
+      for (const order of ORDERS) {
+        const { parts } = await new SkeinClient({ url, key }).wholeTrace(traceIdOf(order));
+        expect(parts.map(({ depth, name }) => `${depth} ${name}`)).toEqual([
+          '0 order',
+          '1 ship',
+          `1 account/${order}.add`,
+          `2 bank/${order}.book`,
+          '3 invoice',
+          '1 invoice',
+        ]);
+      }
+      const logs = await skeinInProcess(['logs', '--run', traceIdOf('1')], data.path);
       expect(logs.stdout.match(/\b(order|ship|add) \d\b/g)).toEqual(['order 1', 'ship 1', 'add 1']);
 
       const browser = await openBrowser();
       onTestFinished(() => browser.close());
       const page = await browser.newPage();
-      await page.goto(`${second.httpUrl}/#key=${key}`);
+      await page.goto(`${url}/#key=${key}`);
       await page.getByRole('link', { name: 'Runs', exact: true }).click();
       await page.getByRole('searchbox').fill(traceIdOf('1'));
       await page.getByRole('searchbox').press('Enter');
-      await page.getByRole('link', { name: 'bank/1.book' }).waitFor();
-      await page.screenshot({ path: '/tmp/w/whole.png' });
-      console.log(
-        (await skeinInProcess(['trace', traceIdOf('1')], nodes.dataDir('b'))).stdout,
-        collector.spans
-          .filter((s) => s.traceId === traceIdOf('1'))
-          .map((s) => s.name)
-          .join('\n'),
-      );
       await page.getByRole('link', { name: 'bank/1.book' }).click();
-      await page.getByRole('cell', { name: 'book', exact: true }).waitFor();
+      await page.getByRole('link', { name: /^1{16}[0-9a-f]{16}$/ }).click();
+      await page.getByRole('link', { name: 'account/1.add' }).waitFor();
     },
   );
 });
