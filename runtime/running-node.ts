@@ -271,8 +271,8 @@ export class RunningNode implements SkeinNode {
     return this.#parts.actors;
   }
 
-  readonly askExposed: SkeinNode['askExposed'] = (message, trace) =>
-    this.actors.askAs({ isApi: true, correlationId: trace?.correlationId }, message);
+  readonly askExposed: SkeinNode['askExposed'] = (message, trace, correlationId) =>
+    this.actors.askAs({ isApi: true, trace, correlationId }, message);
 
   readonly execute: SkeinNode['execute'] = (
     request,

@@ -11,6 +11,7 @@ import type {
 import type { ActorNames, VirtualActors } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
+  CorrelationId,
   Json,
   NodeId,
   RemovalOptions,
@@ -135,7 +136,8 @@ export interface SkeinNode {
   /** @internal Calls an actor for the HTTP API or the CLI, if its type exposes the method. */
   readonly askExposed: (
     message: ActorMessage,
-    trace?: Partial<TraceContext>,
+    trace?: TraceContext,
+    correlationId?: CorrelationId,
   ) => Promise<Result<Json>>;
   /** @internal Lists and inspects the cluster's actors as a tenant sees them. */
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;

@@ -96,8 +96,11 @@ export function summarizeTrace(spans: readonly SpanRecord[]): readonly SummaryRo
 /**
  * The run actor's own messages are hidden: its steps say more, and they form one long causal chain.
  */
-const isMessageOfRun = ({ name }: SpanRecord, parent: SpanRecord): boolean =>
-  parent.name === 'run' && /^(ask|turn|mailbox|thread hop)/.test(name);
+const isMessageOfRun = (span: SpanRecord, parent: SpanRecord): boolean =>
+  parent.name === 'run' && isMessage(span);
+
+const isMessage = (span: SpanRecord): boolean =>
+  /^(ask|turn|mailbox|thread hop)/.test(span.name) && !partKindOf(span);
 
 function rowsOf(span: SpanRecord, children: Children): readonly SummaryRow[] {
   const parts = (children.get(span.spanId) ?? [])
@@ -226,7 +229,10 @@ export function criticalPath(spans: readonly SpanRecord[]): readonly PathSegment
     let atMs = untilMs;
     // While the whole run was suspended, its steps were too.
     const isOfRun = /^(step|attempt) /.test(span.name);
-    const parts = [...(children.get(span.spanId) ?? []), ...(isOfRun ? ofRun : [])]
+    const below = children.get(span.spanId) ?? [];
+    // The messages that carry an actor call stand beside its turn, and would hide it.
+    const own = below.some(partKindOf) ? below.filter((part) => !isMessage(part)) : below;
+    const parts = [...own, ...(isOfRun ? ofRun : [])]
       // A workflow did not wait for a step that it abandoned, such as the timer of a race.
       .filter((part) => !isMessageOfRun(part, span) && !part.attributes['skein.abandoned'])
       .toSorted((a, b) => endOf(b) - endOf(a));
@@ -269,6 +275,8 @@ function blankOf({ attributes }: SpanRecord, isFull: boolean): Activity {
     return ['computing', `running on peer cluster ${attributes['skein.peer']}`];
   if (attributes['skein.open']) return ['computing', 'in a call that has not finished'];
   if (attributes['skein.via'] === 'tool') return ['calling', 'calling a tool'];
+  if (attributes['skein.via'] === 'actor') return ['calling', 'calling an actor'];
+  if (attributes['skein.via'] === 'runs') return ['calling', 'sending a request to another run'];
   return isFull
     ? ['computing', 'in calls whose spans exceeded the trace’s size limit']
     : ['computing', 'in a call whose spans were lost with its node'];

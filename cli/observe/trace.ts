@@ -98,10 +98,12 @@ export function showTrace(spans: readonly SpanRecord[], all = false): void {
     'skein.node': node,
     'skein.tenant': tenant = DEFAULT_TENANT,
   } = part.attributes;
-  printLine(`${bold(`trace ${part.traceId}`)}  ${dim(`started ${shortTime(part.startMs)}`)}`);
+  const traceId = exportedTraceIdOf(part);
+  printLine(`${bold(`trace ${traceId}`)}  ${dim(`started ${shortTime(part.startMs)}`)}`);
   printLine(
     dim(run ? `${id ?? ''}${node === undefined ? '' : ` on ${node}`}` : `tenant ${tenant}`),
   );
+  if (traceId !== part.traceId) printLine(dim(`correlation ID ${part.traceId}`));
   printLine();
   const lines = workLines(spans);
   for (const line of lines) printLine(line);

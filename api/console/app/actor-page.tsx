@@ -78,13 +78,8 @@ function Mailbox({ queued, mailbox = [] }: Pick<ActorDetailView, 'queued' | 'mai
   );
 }
 
-export function ActorPage(props: {
-  client: SkeinClient;
-  kind: string;
-  actorKey: string;
-  isOperator: boolean;
-}) {
-  const { client, kind, actorKey, isOperator } = props;
+export function ActorPage(props: { client: SkeinClient; kind: string; actorKey: string }) {
+  const { client, kind, actorKey } = props;
   const [isFollowing, setFollowing] = useState(false);
   const query = useQuery(
     () => client.inspectActor(kind, actorKey),
@@ -115,16 +110,9 @@ export function ActorPage(props: {
         </dl>
       </section>
       <FailedMessages failedMessages={actor.failedMessages} />
-      <FailedTurns
-        client={client}
-        isOperator={isOperator}
-        range={LAST_DAY}
-        kind={kind}
-        actorKey={actorKey}
-      />
+      <FailedTurns client={client} range={LAST_DAY} kind={kind} actorKey={actorKey} />
       <RecentTurns
         recent={actor.recentTurns ?? []}
-        isOperator={isOperator}
         isFollowing={isFollowing}
         setFollowing={setFollowing}
       />

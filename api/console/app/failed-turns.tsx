@@ -10,15 +10,11 @@ const EVERY_MS = 5_000;
 
 type Cause = FailedTurnsView['causes'][number];
 
-/** Operators can follow a correlation ID to its log lines. */
-export function CorrelationId({ id, isOperator }: { id: string | null; isOperator: boolean }) {
-  if (id === null) return null;
-  return isOperator ? (
-    <a class="id" href={linkTo('logs', { run: id })}>
+export function CorrelationId({ id }: { id: string | null }) {
+  return id === null ? null : (
+    <a class="id" href={`#/traces/${id}`}>
       {id}
     </a>
-  ) : (
-    <span class="id">{id}</span>
   );
 }
 
@@ -48,7 +44,7 @@ function CauseItem({ cause, scope }: { cause: Cause; scope: Scope }) {
       <div class="breaks">{message}</div>
       {cause.examples.map(({ key, trigger, attempt, correlationId, at: when }) => (
         <div key={`${when} ${correlationId}`} class="dim breaks">
-          <CorrelationId id={correlationId} isOperator={scope.isOperator} /> key{' '}
+          <CorrelationId id={correlationId} /> key{' '}
           <a class="verbatim" href={inTenant + actorsLink(kind, 'key', key)}>
             {key}
           </a>
@@ -67,7 +63,6 @@ function CauseItem({ cause, scope }: { cause: Cause; scope: Scope }) {
 
 interface Scope {
   readonly client: SkeinClient;
-  readonly isOperator: boolean;
   readonly range: TimeRange;
   readonly kind?: string | undefined;
   readonly actorKey?: string;

@@ -4,12 +4,8 @@ import { FailedTurns } from './failed-turns.tsx';
 import { linkTo, useParameters } from './parameters.ts';
 import { LAST_HOUR, rangeNamed, TIME_RANGES } from './time-range.ts';
 
-export function FailuresPage(props: {
-  client: SkeinClient;
-  isOperator: boolean;
-  isAdmin: boolean;
-}) {
-  const { client, isOperator, isAdmin } = props;
+export function FailuresPage(props: { client: SkeinClient; isAdmin: boolean }) {
+  const { client, isAdmin } = props;
   const [parameters, change] = useParameters('failures');
   const range = rangeNamed(parameters.get('range')) ?? LAST_HOUR;
   const kind = parameters.get('kind') ?? undefined;
@@ -50,14 +46,7 @@ export function FailuresPage(props: {
           Failed runs
         </a>
       </div>
-      <FailedTurns
-        client={client}
-        isOperator={isOperator}
-        range={range}
-        kind={kind}
-        allTenants={allTenants}
-        showsNone
-      />
+      <FailedTurns client={client} range={range} kind={kind} allTenants={allTenants} showsNone />
     </>
   );
 }

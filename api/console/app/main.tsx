@@ -115,13 +115,11 @@ function Page({
       ) : (
         <>
           {canOperate(role) && <Alerts client={client} tenant={tenant} />}
-          <RunsPage client={client} mayAct={mayAct} isOperator={canOperate(role)} />
+          <RunsPage client={client} mayAct={mayAct} />
         </>
       );
     case 'failures':
-      return (
-        <FailuresPage client={client} isOperator={canOperate(role)} isAdmin={role === 'admin'} />
-      );
+      return <FailuresPage client={client} isAdmin={role === 'admin'} />;
     case 'traces':
       return (
         <WholeTracePage
@@ -140,25 +138,10 @@ function Page({
       return <SkillsPage client={client} mayAct={mayAct} />;
     case 'actors':
       if (id && part === 'key')
-        return (
-          <ActorPage
-            key={`${id}/${value}`}
-            client={client}
-            kind={id}
-            actorKey={value}
-            isOperator={canOperate(role)}
-          />
-        );
+        return <ActorPage key={`${id}/${value}`} client={client} kind={id} actorKey={value} />;
       return (
         <>
-          <FailedTurns
-            key={id}
-            client={client}
-            isOperator={canOperate(role)}
-            range={LAST_HOUR}
-            kind={id || undefined}
-            most={3}
-          />
+          <FailedTurns key={id} client={client} range={LAST_HOUR} kind={id || undefined} most={3} />
           {id ? (
             <ActorListPage key={`${id}/${value}`} client={client} kind={id} prefix={value} />
           ) : (

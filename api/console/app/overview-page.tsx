@@ -82,7 +82,9 @@ function RangeTiles({
         value={errorRateOf(states, turns)}
         detail={failuresText(states, turns)}
         href={
-          turns.failed > states.failed ? '#/failures' : linkTo('runs', { ...scope, state: 'failed' })
+          turns.failed > states.failed
+            ? '#/failures'
+            : linkTo('runs', { ...scope, state: 'failed' })
         }
         isBad={states.failed + turns.failed > 0}
       />
@@ -264,15 +266,7 @@ export function OverviewPage({ client, isOperator, isAdmin, tenant }: OverviewPr
   // A cluster with one tenant needs no second set of figures.
   const hasOthers = all.value?.tenants.some((each) => each.tenant !== tenant) === true;
   const shown = query.value;
-  const failedTurns = (
-    <FailedTurns
-      client={client}
-      isOperator={isOperator}
-      range={range}
-      allTenants={isAdmin}
-      most={2}
-    />
-  );
+  const failedTurns = <FailedTurns client={client} range={range} allTenants={isAdmin} most={2} />;
   return (
     <>
       <AlertList query={alerts} tenant={tenant} />

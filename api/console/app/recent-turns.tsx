@@ -16,7 +16,7 @@ interface Followed {
   readonly missed: number;
 }
 
-function TurnRow({ turn, isOperator }: { turn: Turn; isOperator: boolean }) {
+function TurnRow({ turn }: { turn: Turn }) {
   const { method, trigger, attempt, version, startedAt, elapsedMs, correlationId, error } = turn;
   return (
     <tr>
@@ -36,7 +36,7 @@ function TurnRow({ turn, isOperator }: { turn: Turn; isOperator: boolean }) {
         {version}
       </td>
       <td data-name="Correlation ID">
-        <CorrelationId id={correlationId} isOperator={isOperator} />
+        <CorrelationId id={correlationId} />
       </td>
     </tr>
   );
@@ -44,11 +44,10 @@ function TurnRow({ turn, isOperator }: { turn: Turn; isOperator: boolean }) {
 
 export function RecentTurns(props: {
   recent: readonly Turn[];
-  isOperator: boolean;
   isFollowing: boolean;
   setFollowing: (isFollowing: boolean) => void;
 }) {
-  const { recent, isOperator, isFollowing, setFollowing } = props;
+  const { recent, isFollowing, setFollowing } = props;
   /** It stays on the page after following has stopped. */
   const [followed, setFollowed] = useState<Followed | undefined>();
   useEffect(() => {
@@ -91,11 +90,7 @@ export function RecentTurns(props: {
           />
           <tbody>
             {turns.toReversed().map((turn) => (
-              <TurnRow
-                key={`${turn.sequence} ${turn.startedAt}`}
-                turn={turn}
-                isOperator={isOperator}
-              />
+              <TurnRow key={`${turn.sequence} ${turn.startedAt}`} turn={turn} />
             ))}
           </tbody>
         </table>

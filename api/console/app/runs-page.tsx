@@ -98,8 +98,8 @@ function Pager({ cursors, shown, matching, next, onPage }: PagerProps) {
   );
 }
 
-export function RunsPage(props: { client: SkeinClient; mayAct: boolean; isOperator: boolean }) {
-  const { client, mayAct, isOperator } = props;
+export function RunsPage(props: { client: SkeinClient; mayAct: boolean }) {
+  const { client, mayAct } = props;
   const [parameters, change] = useParameters('runs');
   const hasNoRange = isReversed(parameters);
   const id = idIn(parameters);
@@ -208,7 +208,6 @@ export function RunsPage(props: { client: SkeinClient; mayAct: boolean; isOperat
       {keyOf(parameters, 'order', 'range') === FAILED_ONLY && (
         <FailedTurns
           client={client}
-          isOperator={isOperator}
           range={rangeNamed(parameters.get('range')) ?? LAST_DAY}
           most={5}
         />

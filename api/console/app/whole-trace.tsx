@@ -1,5 +1,7 @@
 /** The runs, turns and failed requests of one trace, each below the one that has caused it. */
+
 import type { SkeinClient, TracePartView, WholeTraceView } from 'skein/client';
+import { actorsLink } from './actors-page.tsx';
 import { StaleNotice } from './components.tsx';
 import { linkTo } from './parameters.ts';
 import { span as lasting, useQuery } from './session.ts';
@@ -17,8 +19,7 @@ interface Viewer {
 function linkOf({ run, actor, tenant }: TracePartView, { isAdmin }: Viewer): string | undefined {
   if (run) return `#/runs/${run}`;
   const inTenant = isAdmin && tenant ? `?tenant=${encodeURIComponent(tenant)}` : '';
-  const path = actor && [actor.kind, 'key', actor.key].map(encodeURIComponent).join('/');
-  return path ? `${inTenant}#/actors/${path}` : undefined;
+  return actor ? inTenant + actorsLink(actor.kind, 'key', actor.key) : undefined;
 }
 
 function Parts({ trace, viewer }: { trace: WholeTraceView; viewer: Viewer }) {
@@ -29,7 +30,7 @@ function Parts({ trace, viewer }: { trace: WholeTraceView; viewer: Viewer }) {
   return (
     <section class="card" aria-label="Whole trace">
       <div class="row">
-        <h2>Whole trace</h2>
+        <h1>Trace</h1>
         <span class="id">{trace.traceId}</span>
         {viewer.isOperator && (
           <a class="end" href={linkTo('logs', { run: trace.traceId })}>
@@ -69,7 +70,6 @@ export function WholeTracePage(props: { client: SkeinClient; id: string } & View
   const query = useQuery(() => client.wholeTrace(id), EVERY_MS, [id]);
   return (
     <>
-      <h1>Trace</h1>
       <StaleNotice seen={query} />
       {query.value && <Parts trace={query.value} viewer={viewer} />}
     </>

@@ -65,7 +65,7 @@ export const ACTOR_ROUTES: readonly Route[] = [
       node: async (node, { body: { call, message, correlationId } }) => {
         const permitted = await node.query({ kind: 'permit', ...call });
         return permitted.ok
-          ? node.askExposed(message as ActorMessage, correlationId && { correlationId })
+          ? node.askExposed(message as ActorMessage, undefined, correlationId)
           : permitted;
       },
       group: oneNode,

@@ -127,6 +127,10 @@ it('exports every hop below the span that caused it, under the names of the appl
   );
   const { stdout, stderr } = await skeinInProcess(['trace', run.id], dataDir);
   expect(stdout).toContain('turn account/a.add');
+  const { path } = await acme.client.trace(run.id);
+  expect(path.map(({ what }) => what)).toContainEqual(
+    expect.stringMatching(/^calling .*call\/a, in step account/),
+  );
   expect(stderr).toContain(`skein trace ${TRACE}`);
 });
 
