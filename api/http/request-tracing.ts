@@ -42,8 +42,8 @@ export interface ServedRequest {
 
 const BATCH_MS = 200;
 const ERROR_LENGTH = 1_000;
-/** The statuses with which a turn fails. Its own span has the error. */
-const OF_CODE: ReadonlySet<number> = new Set([422, 424]);
+/** Only a turn fails with these errors, which its own span has. */
+const OF_TURNS: ReadonlySet<string> = new Set(['SKILL_THREW', 'ACTOR_FAILED']);
 
 export class RequestTracing {
   readonly #node: Pick<ControlClient, 'post'>;
@@ -71,7 +71,7 @@ export class RequestTracing {
 
   /** Records a request that is part of a caller's trace, or whose correlation ID would otherwise find nothing. */
   served({ response, route, tenant, callerTrace, startMs, status, error }: ServedRequest): void {
-    if (!callerTrace && (!error || OF_CODE.has(status))) return;
+    if (!callerTrace && (!error || OF_TURNS.has(error.code))) return;
     const given = correlationIdOf(response);
     if (!callerTrace && !given) return;
     const caller = callerTrace?.traceparent;

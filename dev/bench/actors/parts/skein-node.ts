@@ -13,6 +13,8 @@ export interface NodeReply {
   readonly port: number;
   readonly apiKey: string;
   readonly partitions: number;
+  /** The CPU time of the node's threads so far, without that of its sandbox hosts. */
+  readonly cpuMs: number;
   /** Set if the parent has sent the name of a node to invite. */
   readonly invitation?: string;
 }
@@ -39,7 +41,9 @@ valueIn(
 );
 
 function reply(invited?: string): void {
+  const { user, system } = process.cpuUsage();
   const answer: NodeReply = {
+    cpuMs: (user + system) / 1_000,
     port: Number(new URL(node.httpUrl ?? '').port),
     apiKey,
     partitions: node.facts().partitions?.owned.length ?? 0,

@@ -10,7 +10,12 @@ import type { NodeReply } from './skein-node.ts';
 
 const BALANCED_MS = 60_000;
 
-export async function startSkein(count: number): Promise<Deployment> {
+export interface SkeinDeployment extends Deployment {
+  /** Returns the CPU time of all nodes so far. */
+  readonly cpuMs: () => Promise<number>;
+}
+
+export async function startSkein(count: number): Promise<SkeinDeployment> {
   const nats = count > 1 ? await startNatsCluster() : undefined;
   const processes = new Processes();
   const end = async (): Promise<void> => {
@@ -19,19 +24,25 @@ export async function startSkein(count: number): Promise<Deployment> {
   };
   try {
     await nats?.ready();
-    const nodes = await startNodes(count, processes, nats);
-    return { counters: ['sandboxed', 'trusted'].map((kind) => counterOf(kind, nodes)), end };
+    const askAll = await startNodes(count, processes, nats);
+    const nodes = await askAll();
+    return {
+      counters: ['sandboxed', 'trusted'].map((kind) => counterOf(kind, nodes)),
+      cpuMs: async () => (await askAll()).reduce((sum, { cpuMs }) => sum + cpuMs, 0),
+      end,
+    };
   } catch (thrown) {
     await end();
     throw thrown;
   }
 }
 
+/** Returns a function that asks every node for its state. */
 async function startNodes(
   count: number,
   processes: Processes,
   nats: NatsCluster | undefined,
-): Promise<readonly NodeReply[]> {
+): Promise<() => Promise<readonly NodeReply[]>> {
   const children: ChildProcess[] = [];
   const ask = (child: ChildProcess, invite?: string): Promise<NodeReply> => {
     child.send({ invite });
@@ -52,7 +63,7 @@ async function startNodes(
     return !owned.includes(0) && owned.reduce((sum, each) => sum + each) === LIMITS.partitions;
   };
   if (nats) await until('the partitions are balanced', isBalanced, BALANCED_MS);
-  return askAll();
+  return askAll;
 }
 
 function counterOf(kind: string, nodes: readonly NodeReply[]): Counter {
