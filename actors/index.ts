@@ -70,7 +70,6 @@ export {
   checkMethod,
   failureOfStopped,
   failureOfUnfit,
-  isInternalKind,
   readTurnOutput,
 } from './durable/turn-output.ts';
 export type {

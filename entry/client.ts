@@ -598,7 +598,7 @@ export class SkeinClient {
     return this.#request(`/v1/runs/${encodeURIComponent(id)}/trace`);
   }
 
-  /** Returns the runs, actor turns and failed requests of a trace, by its ID or the correlation ID of any of them. */
+  /** Returns the runs, actor turns and requests of a trace, by its ID or the correlation ID of any of them. */
   wholeTrace(id: string): Promise<WholeTraceView> {
     return this.#request(`/v1/traces/${encodeURIComponent(id)}`);
   }

@@ -259,6 +259,7 @@ export class NodeLifecycle {
     parts.actorBrowser = new ActorBrowser({
       system: main.system,
       members: parts.members,
+      dead: () => parts.membership?.dead() ?? [],
       virtual: virtual.actors,
       sharedKindsOf: parts.tenants.sharedKindsOf,
       live: () => actors.live(),

@@ -90,7 +90,9 @@ function matcherOf(filter: LogFilter): (line: LogLine) => boolean {
       atMs < untilMs &&
       LEVELS.indexOf(line.level) >= LEVELS.indexOf(level) &&
       (node === undefined || line.node === node) &&
-      (skill === undefined || line.skill === skill) &&
+      (skill === undefined ||
+        line.skill === skill ||
+        ('workflow' in line && line.workflow === skill)) &&
       (tenant === undefined || isVisibleTo(tenant, line))
     );
   };

@@ -1,5 +1,5 @@
 /**
- * Stores the spans of actor turns and of failed requests, which have no event history to be stored with. Each takes
+ * Stores the spans of actor turns and of requests, which have no event history to be stored with. Each takes
  * one line, in files like those of the log, so they are bounded, expired and erased as log lines are.
  */
 import { join } from 'node:path';

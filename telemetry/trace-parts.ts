@@ -6,7 +6,7 @@ import type { SpanRecord } from './span-record.ts';
 /** A run, a turn or a request. */
 export interface TracePart {
   readonly kind: PartKind;
-  /** The workflow or plan, `KIND/KEY.METHOD`, or the method and the route of a request. */
+  /** The workflow or plan, `KIND/KEY.METHOD` for a turn or an actor call, or the method and the route of a request. */
   readonly name: string;
   /** The number of parts above it. */
   readonly depth: number;
@@ -20,7 +20,7 @@ export function partNameOf(span: SpanRecord): string {
   const { attributes: of, name } = span;
   const kind = partKindOf(span);
   if (kind === 'run') return String(of['skein.plan'] ?? name);
-  return kind === 'turn' ? `${of['skein.kind']}/${of['skein.key']}.${of['skein.method']}` : name;
+  return 'skein.kind' in of ? `${of['skein.kind']}/${of['skein.key']}.${of['skein.method']}` : name;
 }
 
 function parentIdOf(span: SpanRecord): string | null {

@@ -123,8 +123,8 @@ function rowsOf(span: SpanRecord, children: Children): readonly SummaryRow[] {
 /** Returns the display label of a span, or undefined for internal spans and the run itself. */
 export function labelOf(span: SpanRecord): string | undefined {
   const { name, attributes } = span;
-  if (partKindOf(span) === 'turn') return `turn ${partNameOf(span)}`;
-  if (partKindOf(span) === 'request') return `request ${name}`;
+  const part = partKindOf(span);
+  if (part && part !== 'run') return `${part} ${partNameOf(span)}`;
   if (LINK in attributes) return `received the ${name}`;
   const { 'skein.wait': reason, 'skein.detail': detail, 'skein.skill': skill } = attributes;
   if (reason !== undefined) return `waited ${reason}`;

@@ -79,10 +79,6 @@ const INTERNAL_KINDS: ReadonlySet<string> = new Set([
   'skein-call-permits',
 ]);
 
-/** Returns whether an actor type is part of Skein. The capital letter keeps a durable actor from taking such a name. */
-export const isInternalKind = (kind: string): boolean =>
-  INTERNAL_KINDS.has(kind) || kind.startsWith('Skein');
-
 /** Refuses a durable message that would be retried forever: one to an internal type, or to the actor's own kind without a handler. */
 export function checkMessages(
   manifest: SkillManifest,

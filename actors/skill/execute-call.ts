@@ -160,15 +160,18 @@ export async function executeCall(
     'skein.replay': request.tape !== undefined,
     ...ofTurn,
   };
-  const span = parent
-    ? trace
-        .getTracer('skein')
-        .startSpan(
-          `${skill.manifest.sandbox === false ? 'plain' : 'sandbox'} call ${name}`,
-          { startTime, attributes },
-          parentContext(parent),
-        )
-    : undefined;
+  // A batch serves the turns of many traces, and makes no host calls.
+  const isBatch = request.entry?.kind === 'actor' && request.entry.batch !== undefined;
+  const span =
+    parent && !isBatch
+      ? trace
+          .getTracer('skein')
+          .startSpan(
+            `${skill.manifest.sandbox === false ? 'plain' : 'sandbox'} call ${name}`,
+            { startTime, attributes },
+            parentContext(parent),
+          )
+      : undefined;
   const own = span && traceOf(span);
   const spans = own && hostCallSpans(own, ofTurn);
   const faults = new Set(describeActiveFaults());

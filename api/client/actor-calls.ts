@@ -192,7 +192,13 @@ function noReply(call: ActorCall, cause: Error, keyInDoubt?: string): SkeinHttpE
           status: UNAVAILABLE,
           detail: `${failed}; the call was not processed`,
         };
-  return Object.assign(new SkeinHttpError({ ...problem, retryable: true }), { cause });
+  const { correlationId } = cause instanceof SkeinHttpError ? cause : {};
+  const error = new SkeinHttpError({
+    ...problem,
+    ...(correlationId && { correlationId }),
+    retryable: true,
+  });
+  return Object.assign(error, { cause });
 }
 
 const retryAdvice = (idempotencyKey: string): string =>

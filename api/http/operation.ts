@@ -23,6 +23,8 @@ export interface Session {
   readonly signal: AbortSignal;
   /** The W3C Trace Context of the client that caused this work. */
   readonly callerTrace?: TraceHeaders | undefined;
+  /** Collects the attributes of the request's span that name what it is about. */
+  readonly subject?: Record<string, string> | undefined;
   /** The ID in the response, if the operation has `isCorrelated`. */
   readonly correlationId?: CorrelationId | undefined;
 }

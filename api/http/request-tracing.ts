@@ -2,7 +2,9 @@
  * Traces the gateway's requests. The span of a request stands beside the run or the turn that it has caused, below the
  * caller's span: a run outlives its request, and must not depend on a span that another process may lose.
  */
+
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
+import type { ActorMessage } from '../../actors/index.ts';
 import {
   type Clock,
   type CorrelationId,
@@ -34,6 +36,8 @@ export interface ServedRequest {
   /** The method and the path pattern. */
   readonly route: { readonly method: string; readonly path: string };
   readonly tenant: string;
+  /** The run or the actor that the request is about. */
+  readonly subject: Readonly<Record<string, string>>;
   readonly callerTrace: TraceHeaders | undefined;
   readonly startMs: number;
   readonly status: number;
@@ -42,6 +46,8 @@ export interface ServedRequest {
 
 const BATCH_MS = 200;
 const ERROR_LENGTH = 1_000;
+/** The kind comes from the path, and may be invalid. */
+const KIND_LENGTH = 64;
 /** Only a turn fails with these errors, which its own span has. */
 const OF_TURNS: ReadonlySet<string> = new Set(['SKILL_THREW', 'ACTOR_FAILED']);
 
@@ -70,7 +76,16 @@ export class RequestTracing {
   }
 
   /** Records a request that is part of a caller's trace, or whose correlation ID would otherwise find nothing. */
-  served({ response, route, tenant, callerTrace, startMs, status, error }: ServedRequest): void {
+  served({
+    response,
+    route,
+    tenant,
+    subject,
+    callerTrace,
+    startMs,
+    status,
+    error,
+  }: ServedRequest): void {
     if (!callerTrace && (!error || OF_TURNS.has(error.code))) return;
     const given = correlationIdOf(response);
     if (!callerTrace && !given) return;
@@ -88,6 +103,7 @@ export class RequestTracing {
         'http.request.method': route.method,
         'http.response.status_code': status,
         'skein.tenant': tenant,
+        ...subject,
         ...(error && { 'skein.error': error.code }),
         ...(caller !== undefined && { [CALLER_TRACE]: caller }),
       },
@@ -116,3 +132,10 @@ export function correlationIdOf(response: ServerResponse): string | undefined {
   const id = response.getHeader(CORRELATION_HEADER);
   return typeof id === 'string' ? id : undefined;
 }
+
+/** Returns the `subject` of an actor call. */
+export const actorAttributes = ({ skill, key, type }: ActorMessage): Record<string, string> => ({
+  'skein.kind': skill.slice(0, KIND_LENGTH),
+  'skein.key': key,
+  'skein.method': type,
+});

@@ -12,6 +12,7 @@ import {
   type Failure,
   failure,
   invariant,
+  isRunId,
   KeyedMutex,
   type Ports,
   type Result,
@@ -46,7 +47,12 @@ import { healthOf } from './health.ts';
 import { type ApiRequest, EventData, type Operation, type Session } from './operation.ts';
 import { operationsWith } from './operations.ts';
 import { RequestLimits } from './request-limits.ts';
-import { callerTraceOf, correlationIdOf, type RequestTracing } from './request-tracing.ts';
+import {
+  actorAttributes,
+  callerTraceOf,
+  correlationIdOf,
+  type RequestTracing,
+} from './request-tracing.ts';
 import { problemOf, sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
 import { pathOf, RouteTable, takeId } from './route-table.ts';
 import { EventStreams } from './run-events-sse.ts';
@@ -176,6 +182,7 @@ export function createRouter(options: RouterOptions): Router {
       tenants,
       permit: (on = '', operation = id) => {
         onPolicyCheck();
+        if (session.subject && isRunId(on)) session.subject['skein.run'] = on;
         return permit(session, operation, on);
       },
       deferPermit: (implied) => {
@@ -184,6 +191,7 @@ export function createRouter(options: RouterOptions): Router {
       },
       askPermitted: (message) => {
         onPolicyCheck();
+        if (session.subject) Object.assign(session.subject, actorAttributes(message));
         return askPermitted(session, id, message, session.correlationId);
       },
     };
@@ -374,10 +382,20 @@ export function createRouter(options: RouterOptions): Router {
     const { callerTrace, caller } = session;
     const startMs = ports.clock.wallMs();
     const correlationId = route.isCorrelated ? tracing.correlate(response, callerTrace) : undefined;
-    const failed = await route.handle(response, { ...session, correlationId }, id);
+    const subject = {};
+    const failed = await route.handle(response, { ...session, correlationId, subject }, id);
     const error = failed?.error;
     const status = error ? problemOf(error).status : response.statusCode;
-    tracing.served({ response, route, tenant: caller.tenant, callerTrace, startMs, status, error });
+    tracing.served({
+      response,
+      route,
+      tenant: caller.tenant,
+      subject,
+      callerTrace,
+      startMs,
+      status,
+      error,
+    });
     return failed;
   }
 

@@ -22,7 +22,7 @@ const PartSchema = Type.Object(
     }),
     tenant: orNull('Null for an actor type without tenants.'),
     correlationId: text,
-    run: orNull('The ID of a run.'),
+    run: orNull('The ID of a run, or of the run that a request is about.'),
     actor: Type.Union([Type.Object({ kind: text, key: text }, closed), Type.Null()]),
     setIn: orNull('For the turn of a reminder, the trace in which the reminder was set.'),
     startedAt: Type.String({ format: 'date-time' }),
@@ -40,9 +40,9 @@ const WholeTraceSchema = Type.Object(
   },
   closed,
 );
-/** A run, an actor turn or a failed request in a trace. */
+/** A run, an actor turn or a request in a trace. */
 export type TracePartView = Static<typeof PartSchema>;
-/** The runs, actor turns and failed requests of one trace. */
+/** The runs, actor turns and requests of one trace. */
 export type WholeTraceView = Static<typeof WholeTraceSchema>;
 
 function viewOf({ kind, name, depth, setIn, span }: TracePart): TracePartView {
@@ -73,7 +73,7 @@ export const WHOLE_TRACE = operation('getTrace', {
   role: 'reader',
   status: 200,
   summary:
-    "Lists the runs, actor turns and failed requests in a trace, by its ID or the correlation ID of any of them. Only an admin sees other tenants' parts.",
+    "Lists the runs, actor turns and requests in a trace, by its ID or the correlation ID of any of them. Only an admin sees other tenants' parts.",
   answer: WholeTraceSchema,
   isCostly: true,
   handle: async (request): Promise<Result<WholeTraceView>> => {

@@ -6,7 +6,6 @@ import {
   findMember,
   isCallerId,
   isCorrelationId,
-  printable,
   type Result,
   type RunId,
   type SkeinError,
@@ -17,10 +16,12 @@ import {
 import type { LogFilter } from '../../telemetry/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import { resolveCallerId } from '../shared/caller-ids.ts';
+import { deadMembers, warnOfDeadMembers } from '../shared/missing-nodes.ts';
 import { type GlobalOptions, printLine, printNote, reportError } from '../shared/output.ts';
-import { membersOf, nodesOf } from '../shared/running.ts';
+import { membersOf } from '../shared/running.ts';
 import { followLogs } from './follow-logs.ts';
 import { namesForLogs, printLogLines } from './log-text.ts';
+import { pastedId } from './pasted-id.ts';
 
 export interface LogsOptions extends GlobalOptions, Pick<LogFilter, 'skill' | 'level' | 'limit'> {
   readonly run?: string;
@@ -33,7 +34,8 @@ export interface LogsOptions extends GlobalOptions, Pick<LogFilter, 'skill' | 'l
 }
 
 export async function logsCommand(options: LogsOptions): Promise<number> {
-  const { run, skill, level, since, until, limit, follow = false, data, json } = options;
+  const run = options.run === undefined ? undefined : pastedId(options.run);
+  const { skill, level, since, until, limit, follow = false, data, json } = options;
   const about = run === undefined ? undefined : await findRun(run, data);
   const of: string[] = about?.ok ? [about.value.run.runId, about.value.run.correlationId] : [];
   // Log lines can outlive their run's retention.
@@ -41,7 +43,7 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
   if (run !== undefined && isCorrelationId(run)) of.push(traceKeyOf(run));
   const node = options.node === undefined ? success(undefined) : await idOf(options.node, data);
   if (!node.ok) return reportError(node.error, json);
-  if (node.value === undefined) await warnOfDeadMembers(data);
+  if (node.value === undefined) await warnOfDeadMembers(data, 'lines');
   const filter: LogFilter = {
     ...(node.value === undefined ? {} : { node: node.value }),
     of,
@@ -88,18 +90,6 @@ async function idOf(wanted: string, data: string): Promise<Result<string>> {
   const isDead = (await deadMembers(data)).some(({ node }) => node === id);
   const reason = `${wanted} is dead; run \`skein logs\` on its data directory to read its logs`;
   return isDead ? failure('NODE_AWAY', { reason }) : success(id);
-}
-
-/** The logs of a group's own nodes are read from disk. */
-async function deadMembers(data: string) {
-  const dead = (await membersOf(data)).filter(({ status }) => status === 'dead');
-  const group = dead.length > 0 ? await nodesOf(data) : [];
-  return dead.filter((member) => !group.some(({ node }) => node === member.node));
-}
-
-async function warnOfDeadMembers(data: string): Promise<void> {
-  for (const { name } of await deadMembers(data))
-    printNote(`warning: ${printable(name)} is dead, so its lines are missing`);
 }
 
 /** Looks up a run, because its log lines carry either its run ID or its correlation ID. */

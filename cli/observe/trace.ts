@@ -20,6 +20,7 @@ import { firstFailure, runIn, timeBreakdown } from '../../telemetry/trace-summar
 import { inState, outcomeText, shownStateOf } from '../runs/run-states.ts';
 import { askJournals, warnOfMissingNodes } from '../shared/ask-node.ts';
 import { readStdin } from '../shared/input.ts';
+import { warnOfDeadMembers } from '../shared/missing-nodes.ts';
 import {
   bold,
   dim,
@@ -35,6 +36,7 @@ import {
 } from '../shared/output.ts';
 import { clientOf, withNodeNames } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
+import { asTraceId, pastedId } from './pasted-id.ts';
 import { summarise, waterfall, workLines } from './waterfall.ts';
 import { partSummary, showWholeTrace } from './whole-trace.ts';
 
@@ -52,6 +54,8 @@ export async function traceCommand(wanted: string, options: TraceOptions): Promi
   const [first] = spans;
   // The trace may be on a node that is down.
   if (!first && wanted !== '-') await warnOfMissingNodes(options.data);
+  const hasTurns = whole?.spans.some((span) => partKindOf(span) === 'turn');
+  if (wanted !== '-' && (!first || hasTurns)) await warnOfDeadMembers(options.data, 'actor turns');
   if (!first)
     return reportError(failure('TRACE_NOT_FOUND', { correlationId: wanted }).error, options.json);
   const root = spans.find(partKindOf);
@@ -70,7 +74,10 @@ export async function traceCommand(wanted: string, options: TraceOptions): Promi
   const isBrief = options.explain && runIn(named);
   if (isBrief) for (const sentence of explanation(named)) printLine(wrap(sentence, 0));
   else showTrace(named, options.all);
-  const hasMore = parts.some(({ span, setIn }) => span.traceId !== first.traceId || setIn);
+  const hasMore = parts.some(
+    ({ span, setIn }) =>
+      span.traceId !== first.traceId || setIn || (!runIn(spans) && 'skein.run' in span.attributes),
+  );
   if (whole && hasMore && !isBrief) {
     printLine();
     showWholeTrace(whole);
@@ -100,9 +107,9 @@ export function showTrace(spans: readonly SpanRecord[], all = false): void {
   } = part.attributes;
   const traceId = exportedTraceIdOf(part);
   printLine(`${bold(`trace ${traceId}`)}  ${dim(`started ${shortTime(part.startMs)}`)}`);
-  printLine(
-    dim(run ? `${id ?? ''}${node === undefined ? '' : ` on ${node}`}` : `tenant ${tenant}`),
-  );
+  const place = run && `${id ?? ''}${node === undefined ? '' : ` on ${node}`}`;
+  const owner = (!run || tenant !== DEFAULT_TENANT) && `tenant ${tenant}`;
+  printLine(dim([place, owner].filter(Boolean).join(', ')));
   if (traceId !== part.traceId) printLine(dim(`correlation ID ${part.traceId}`));
   printLine();
   const lines = workLines(spans);
@@ -173,13 +180,6 @@ function faultsMeanwhile(spans: readonly SpanRecord[]): readonly string[] {
     : [`Faults were being injected at the time: ${[...new Set(all)].join('; ')}.`];
 }
 
-/** Normalises a pasted ID: whitespace, trailing punctuation and letter case. */
-const pasted = (id: string): string =>
-  id
-    .trim()
-    .replace(/[\s.,;:)]+$/, '')
-    .toLowerCase();
-
 interface Found {
   /** The spans of one correlation ID. */
   readonly spans: readonly SpanRecord[];
@@ -190,19 +190,27 @@ interface Found {
 const alone = (spans: Result<readonly SpanRecord[]>): Result<Found> =>
   spans.ok ? success({ spans: spans.value }) : spans;
 
-/** A trace ID stands for the first run of its trace, or else for its first part. */
+/** A trace ID stands for the first run of its trace, or else for its first turn or request. */
 function firstOf({ spans }: WholeTrace): readonly SpanRecord[] {
   const parts = partsOfTrace(spans);
-  const first = parts.find(({ kind }) => kind === 'run') ?? parts[0];
+  const first =
+    parts.find(({ kind }) => kind === 'run') ??
+    parts.find(({ kind }) => kind === 'turn') ??
+    parts[0];
   return spans.filter(({ traceId }) => traceId === first?.span.traceId);
 }
 
 async function spansOfNode(text: string, dataDir: string): Promise<Result<Found>> {
-  const given = pasted(text).replace(/^[0-9a-f]{16}$/, 'run-$&');
+  const id = pastedId(text);
+  const given = id.replace(/^[0-9a-f]{16}$/, 'run-$&');
   const run = given.startsWith('run-')
     ? await askJournals(dataDir, { kind: 'budget', runId: given as RunId })
     : undefined;
-  if (run?.ok === false) return run;
+  if (run?.ok === false) {
+    const traceId = asTraceId(id);
+    const trace = traceId === undefined ? undefined : await spansOfNode(traceId, dataDir);
+    return trace?.ok && trace.value.spans.length > 0 ? trace : run;
+  }
   const wanted = run?.value.run.correlationId ?? given;
   if (!isCorrelationId(wanted)) {
     const expected =

@@ -1,5 +1,5 @@
-/** Shows everything in a trace: its runs, actor turns and failed requests. */
-import { printable } from '../../contracts/index.ts';
+/** Shows everything in a trace: its runs, actor turns and requests. */
+import { DEFAULT_TENANT, printable } from '../../contracts/index.ts';
 import type { WholeTrace } from '../../runtime/index.ts';
 import { partsOfTrace, type TracePart } from '../../telemetry/trace-parts.ts';
 import { extentOf } from '../../telemetry/trace-summary.ts';
@@ -28,15 +28,18 @@ export const partSummary = ({ kind, name, depth, setIn, span }: TracePart) => ({
 export function showWholeTrace({ traceId, spans, isTruncated }: WholeTrace): void {
   const parts = partsOfTrace(spans);
   const whole = extentOf(parts.map(({ span }) => span));
+  const hasTenants = new Set(parts.map(({ span }) => span.attributes['skein.tenant'])).size > 1;
   const rowsOf = ({ kind, name, depth, setIn, span }: TracePart): readonly Row[] => {
     const indent = ' '.repeat(2 * Math.min(depth, DEPTH_MAX));
     const { 'skein.run': run, 'skein.error': code, 'skein.open': isOpen } = span.attributes;
     const label = truncate(`${indent}${kind} ${printable(name)}`, LABEL_COLUMNS);
     const error = span.error && printable(`${code}: ${span.error}`).slice(0, ERROR_LENGTH);
     const why = error ? wrap(error, indent.length + 2).split('\n') : [];
+    const owner = hasTenants && `tenant ${span.attributes['skein.tenant'] ?? DEFAULT_TENANT}`;
+    const facts = [run, owner].filter(Boolean);
     return [
       [error ? red(label) : label, ...timeCells(span, whole, isOpen ? '…' : '')],
-      ...(run === undefined ? [] : [dim(`${indent}  ${run}`)]),
+      ...(facts.length === 0 ? [] : [dim(`${indent}  ${printable(facts.join(', '))}`)]),
       ...(setIn === undefined ? [] : [dim(`${indent}  a reminder that was set in trace ${setIn}`)]),
       ...why.map((text) => `${indent}  ${red(text.trim())}`),
     ];

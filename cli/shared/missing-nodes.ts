@@ -1,7 +1,9 @@
 /** Warns that a cluster-wide answer lacks some nodes. */
+
 import { nodeNames } from '../../api/control/members.ts';
+import { printable } from '../../contracts/index.ts';
 import { printNote } from './output.ts';
-import { clientOf } from './running.ts';
+import { clientOf, membersOf, nodesOf } from './running.ts';
 
 /** `what` names the data that those nodes have, such as `active actors`. */
 export async function warnOfUnavailable(
@@ -15,4 +17,17 @@ export async function warnOfUnavailable(
     printNote(
       `warning: ${names.get(node) ?? node} did not answer or runs an earlier release, so its ${what} are missing`,
     );
+}
+
+/** The logs of a group's own nodes are read from disk. */
+export async function deadMembers(data: string) {
+  const dead = (await membersOf(data)).filter(({ status }) => status === 'dead');
+  const group = dead.length > 0 ? await nodesOf(data) : [];
+  return dead.filter((member) => !group.some(({ node }) => node === member.node));
+}
+
+/** `what` names the data that only those nodes have, such as `lines`. */
+export async function warnOfDeadMembers(data: string, what: string): Promise<void> {
+  for (const { name } of await deadMembers(data))
+    printNote(`warning: ${printable(name)} is dead, so its ${what} are missing`);
 }

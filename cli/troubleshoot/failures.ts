@@ -3,6 +3,7 @@
 import { stringify } from 'yaml';
 import {
   counted,
+  DEFAULT_TENANT,
   ERROR_TABLE,
   type ErrorCode,
   type FailedTurns,
@@ -44,6 +45,7 @@ export interface FailuresOptions extends GlobalOptions {
 
 /** A group of similar failures. */
 interface Cause {
+  readonly tenant: string | null;
   readonly code: string;
   readonly plan: string;
   readonly step: string | null;
@@ -173,8 +175,9 @@ function rulesFor(causes: readonly Cause[]): string {
   return `rules:\n${rules.join('').replace(/^(?=.)/gm, '  ')}`;
 }
 
-function showCause({ code, plan, step, skill, why, lastAtMs, runs }: Cause): void {
-  const where = [plan, step === null ? '' : `step ${step}`, skill ?? ''].filter(Boolean).join(', ');
+function showCause({ tenant, code, plan, step, skill, why, lastAtMs, runs }: Cause): void {
+  const owner = tenant !== DEFAULT_TENANT && `tenant ${tenant}`;
+  const where = [plan, step !== null && `step ${step}`, skill, owner].filter(Boolean).join(', ');
   printLine();
   const details = [printable(where), printable(why), dim(`skein runs show ${runs[0]}`)];
   const head = [bold(String(runs.length)), `${red(code)}  ${dim(`last ${shortTime(lastAtMs)}`)}`];
@@ -210,6 +213,7 @@ async function causesOf(
     const { code, plan, runId, changedAtMs: lastAtMs } = run;
     const why = error ?? '';
     const facts = {
+      tenant: run.tenant,
       code: code ?? '',
       plan,
       step: failed?.step ?? null,

@@ -90,6 +90,7 @@ export class ActorTypeHost {
       receiptsMs: dependencies.receiptsMs,
       admitGrowth: dependencies.access.form === 'durable' ? dependencies.admitGrowth : undefined,
       counters: new ActorCounters(kind, ports.clock, onTurn),
+      isInternal: dependencies.access.form === 'internal',
       ids: idSourceOf(ports.random),
       report: dependencies.report,
       recentTurns: dependencies.recentTurns,

@@ -59,6 +59,8 @@ interface Tally {
   readonly isRefused: boolean;
   logged: number;
   suppressed: number;
+  /** When the last suppressed failure happened. Its count is logged up to a minute later. */
+  lastAtMs: number;
 }
 
 export class FailureLog {
@@ -96,23 +98,29 @@ export class FailureLog {
     if (hasBudget && tally.cause.kind !== OTHER_CAUSES) this.#write(tally, report, error);
     else {
       tally.suppressed++;
+      tally.lastAtMs = Math.floor(this.#clock.wallMs());
       this.#timer ??= this.#timers.after(this.#windowEndMs - nowMs, () => this.flush());
     }
   }
 
   /** Returns the counts of suppressed failures that no line has reported yet. */
-  pending(): readonly (FailureCause & { readonly suppressed: number })[] {
+  pending(): readonly (FailureCause & Pick<Tally, 'suppressed' | 'lastAtMs'>)[] {
     return [...this.#tallies.values()]
       .filter(({ suppressed, isRefused }) => suppressed > 0 && !isRefused)
-      .map(({ cause, suppressed }) => ({ ...cause, suppressed }));
+      .map(({ cause, suppressed, lastAtMs }) => ({ ...cause, suppressed, lastAtMs }));
   }
 
   /** Ends the window, and logs how many lines it has suppressed. */
   flush(): void {
-    for (const { cause, isRefused, suppressed } of this.#tallies.values()) {
+    for (const { cause, isRefused, suppressed, lastAtMs } of this.#tallies.values()) {
       if (suppressed === 0) continue;
       const message = `${isRefused ? TURN_REFUSED : TURN_FAILED} repeatedly; lines were suppressed`;
-      this.#log[isRefused ? 'info' : 'warn'](message, { ...cause, skill: cause.kind, suppressed });
+      this.#log[isRefused ? 'info' : 'warn'](message, {
+        ...cause,
+        skill: cause.kind,
+        suppressed,
+        lastAtMs,
+      });
     }
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -153,6 +161,7 @@ export class FailureLog {
       isRefused,
       logged: 0,
       suppressed: 0,
+      lastAtMs: 0,
     };
     this.#tallies.set(id, tally);
     return tally;

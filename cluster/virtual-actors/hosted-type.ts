@@ -18,6 +18,7 @@ export interface HostedType {
   readonly admitGrowth?: ((key: string, bytes: number) => Result<void>) | undefined;
   readonly counters: ActorCounters;
   readonly ids: IdSource;
+  readonly isInternal: boolean;
   readonly report: TurnListener;
   readonly recentTurns: RecentTurns;
   readonly activations: ActivationList;

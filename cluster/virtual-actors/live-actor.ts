@@ -263,6 +263,7 @@ export class LiveActor implements LocalMailbox {
       elapsedMs,
       correlationId: context.correlationId,
       spanId: context.spanId,
+      isInternal: this.#type.isInternal,
       isStep: cause.origin?.isStep,
       callerTrace,
       setBy: cause.fired?.setBy,

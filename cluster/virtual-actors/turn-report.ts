@@ -35,6 +35,8 @@ export interface TurnReport extends TurnFacts {
   readonly elapsedMs: number;
   readonly correlationId: CorrelationId;
   readonly spanId: string;
+  /** Whether the actor type is part of Skein. */
+  readonly isInternal?: boolean;
   /** Whether a step of a run has made the call. */
   readonly isStep?: boolean | undefined;
   /** The span that has caused the turn. `logIdsOf` and `traceIdOf` take the trace ID from it. */

@@ -267,7 +267,7 @@ export function clusterAlerts({ node, down, cluster, work }: AlertFacts): readon
   const { notWell, runs } = isAcute ? last : short;
   const failing = {
     name: 'runs are failing',
-    summary: `${notWell} of ${runs} runs failed in the last ${isAcute ? 'minute' : 'five minutes'}, mostly with ${code}${isAcute ? '' : `: at this burn rate the ${SLO_WINDOW_DAYS}-day error budget lasts two days`}`,
+    summary: `${notWell} of ${runs} runs failed in the last ${isAcute ? 'minute' : 'five minutes'}, mostly with ${code}${isAcute ? '' : `: at this burn rate the ${SLO_WINDOW_DAYS}-day error budget lasts ${counted(Math.ceil((24 * SLO_WINDOW_DAYS) / short.burnRate), 'hour')}`}`,
     advice: 'skein failures, and skein runbook bad-release if code has changed',
     culprit: mostFailingWorkflow(work),
   };

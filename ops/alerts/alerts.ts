@@ -173,8 +173,11 @@ export class Alerts {
     for (const { name, isTold, streak } of all)
       if (!isTold && streak < 0) this.#tracked.delete(name);
     if (firing.length + resolved.length === 0) return;
-    for (const { summary: alert } of firing) log.warn('alert firing', { alert });
-    for (const { name: alert } of resolved) log.warn('alert resolved', { alert });
+    // The tenant hides a line from the operators of other tenants, and has it erased with the tenant.
+    for (const { summary: alert, culprit } of firing)
+      log.warn('alert firing', { alert, tenant: culprit?.tenant });
+    for (const { name: alert, culprit } of resolved)
+      log.warn('alert resolved', { alert, tenant: culprit?.tenant });
     const text = [...firing.map(textOf), ...resolved.map(({ name }) => `resolved: ${name}`)].join(
       '\n\n',
     );

@@ -222,18 +222,20 @@ export const PARENT_ENDED: SkeinError = skeinError('RUN_CANCELLED', {
   reason: 'its parent has ended',
 });
 
+interface FailedRun extends Pick<TracedWork, 'callerTrace'> {
+  readonly tenant: string | undefined;
+  readonly names?: { readonly workflow: string; readonly version?: string | undefined };
+}
+
 /** Logs a failed run. The tenant hides the line from the operators of other tenants. */
 export function logFailure(
   log: Log,
   outcome: Extract<StructuredOutcome, { ok: false }>,
-  {
-    tenant,
-    callerTrace,
-  }: Pick<TracedWork, 'callerTrace'> & { readonly tenant: string | undefined },
+  { tenant, callerTrace, names }: FailedRun,
 ): void {
   const { runId: run, correlationId, step, error } = outcome;
   const ids = logIdsOf({ correlationId, callerTrace });
-  const facts = { run, ...ids, tenant, ...(step === undefined ? {} : { step }) };
+  const facts = { run, ...ids, ...names, tenant, ...(step === undefined ? {} : { step }) };
   const message = error.code === 'RUN_CANCELLED' ? 'run cancelled' : 'run failed';
   log.warn(message, { ...facts, code: error.code, error: whyFailed(outcome) });
 }

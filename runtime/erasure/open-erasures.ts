@@ -47,6 +47,7 @@ interface Sources extends StorageSources {
   readonly tenants: NodeTenants;
   readonly stopping: AbortController;
   readonly storage: TenantStorage;
+  readonly work: { readonly deleteTenant: (tenant: string) => void };
 }
 
 type Search = (filter: RunFilter) => Promise<Result<readonly RunSummary[]>>;
@@ -132,6 +133,7 @@ async function scrub(
     await node.deployments.lookup.refresh(tenant);
     if (cluster) await eraseMovedValues(stores.keyValue, tenant);
     node.storage.forget(tenant);
+    node.work.deleteTenant(tenant);
   }
   await node.retention.eraseValues(deleted.length === 0);
   await node.cleanup.scrub();

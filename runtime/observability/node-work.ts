@@ -56,8 +56,6 @@ export class NodeWork {
   readonly attempts: WorkCounts;
   readonly indicators: NodeIndicators;
   readonly #parts: NodeWorkParts;
-  /** Whether each actor type without tenants belongs to Skein. */
-  readonly #isInternal = new Map<string, boolean>();
 
   constructor(parts: NodeWorkParts) {
     const { clock } = parts;
@@ -95,9 +93,13 @@ export class NodeWork {
       // Any caller can invent the names of methods, which must not use up the tenant's series.
       const isUnknown = turn.error?.code === 'MESSAGE_UNHANDLED';
       const method = isUnknown ? OVERFLOW : turn.method.slice(0, METHOD_LENGTH);
-      if (tenant === null && this.#isInternalKind(actors, name)) return;
+      if (turn.isInternal) return;
       this.turns.count({ tenant: tenant ?? DEFAULT_TENANT, name, method, cause, version }, turn);
     });
+  }
+
+  deleteTenant(tenant: string): void {
+    for (const counts of [this.turns, this.runs, this.attempts]) counts.deleteTenant(tenant);
   }
 
   /** Must be called regularly. Returns the starts and crashes so far. */
@@ -210,14 +212,6 @@ export class NodeWork {
 
   readonly #isActive = ({ tenant }: { readonly tenant: string }): boolean =>
     !this.#parts.isSuspended(tenant);
-
-  #isInternalKind(actors: VirtualActors, kind: string): boolean {
-    const known = this.#isInternal.get(kind);
-    if (known !== undefined) return known;
-    const isInternal = actors.accessOf(kind).some(({ form }) => form === 'internal');
-    this.#isInternal.set(kind, isInternal);
-    return isInternal;
-  }
 }
 
 /** Returns a stored actor's names as its code knows them. */

@@ -3,7 +3,6 @@
  * when each has ended whether to store it for `skein trace`, and whether to export it. Any other turn costs only that
  * decision.
  */
-import { isInternalKind } from '../../actors/index.ts';
 import { handlerName, type TurnReport } from '../../cluster/index.ts';
 import { type Clock, type Timers, TokenBucket, traceparentFields } from '../../contracts/index.ts';
 import {
@@ -29,7 +28,7 @@ export interface TurnTracesParts {
 }
 
 /** The spans below a turn come from other threads, which deliver them in batches. */
-const SETTLE_MS = 100;
+const SETTLE_MS = 500;
 /** Together these rates fit the 16 MiB that a file takes in ten minutes. Failures have their own, so that load hides none. */
 const SUCCESSES = { perSecond: 10, burst: 500 };
 const FAILURES = { perSecond: 10, burst: 500 };
@@ -58,20 +57,21 @@ export class TurnTraces {
 
   readonly addTurn = (turn: TurnReport): void => {
     const { correlationId, callerTrace, error, isStep: isOfRun = false } = turn;
-    if (turn.tenant === null && isInternalKind(turn.kind)) return;
+    if (turn.isInternal) return;
     const decision = this.#decide(correlationId, callerTrace?.traceparent, error !== undefined);
     if (!decision.isStored && !decision.isExported && !isOfRun) return;
     if (this.#ended.length === 0) this.#parts.timers.after(SETTLE_MS, () => void this.settle());
     this.#ended.push({ ...decision, isOfRun, root: spanOfTurn(turn) });
   };
 
-  /** A request that has succeeded is not stored, because its run or its turn says more. */
+  /** An actor call that has succeeded is not stored, because its turn says more. */
   addRequests(requests: readonly SpanRecord[]): void {
     for (const request of requests) {
-      const hasFailed = request.error !== null;
-      const decision = hasFailed
-        ? this.#decide(request.traceId, callerOf(request), true)
-        : { isStored: false, isExported: this.#isSampled(request.traceId, callerOf(request)) };
+      const [{ traceId, attributes, error }, caller] = [request, callerOf(request)];
+      const decision =
+        error === null && 'skein.kind' in attributes
+          ? { isStored: false, isExported: this.#isSampled(traceId, caller) }
+          : this.#decide(traceId, caller, error !== null);
       this.#keep(decision, request, []);
     }
   }

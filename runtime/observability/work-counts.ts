@@ -27,6 +27,7 @@ export interface WorkEnd {
 }
 
 interface Series {
+  readonly tenant: string;
   readonly outcomes: RecentOutcomes;
   readonly ofTenant: RecentOutcomes;
   /** Undefined in an overflow series, whose work may still have a metric series of its own. */
@@ -106,6 +107,12 @@ export class WorkCounts {
     this.#recent.sweep(({ usedAtMs }) => usedAtMs < sinceMs);
   }
 
+  /** Drops the recent work of a deleted tenant, which names its actors' keys and would keep its alerts firing. */
+  deleteTenant(tenant: string): void {
+    this.#tenants.delete(tenant);
+    this.#recent.sweep((series) => series.tenant === tenant);
+  }
+
   tenants(): Iterable<string> {
     return this.#tenants.keys();
   }
@@ -120,6 +127,14 @@ export class WorkCounts {
     const totals =
       labels.name === OVERFLOW ? undefined : this.totals.of(this.#metricLabels(labels));
     const outcomes = new RecentOutcomes();
-    return { outcomes, ofTenant, totals, usedAtMs: 0, lastCode: '', lastKey: '' };
+    return {
+      tenant: labels.tenant,
+      outcomes,
+      ofTenant,
+      totals,
+      usedAtMs: 0,
+      lastCode: '',
+      lastKey: '',
+    };
   }
 }

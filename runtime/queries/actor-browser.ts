@@ -108,6 +108,8 @@ export interface ActorBrowserParts {
   readonly logFolder?: string | undefined;
   readonly system: ActorSystem;
   readonly members: () => readonly MemberReport[];
+  /** Returns the dead members, whose logs hold failures that no other node has. */
+  readonly dead?: () => readonly NodeId[];
   readonly virtual: VirtualActors;
   readonly sharedKindsOf?: (tenant: string) => readonly string[];
   /** @internal */
@@ -170,7 +172,8 @@ export class ActorBrowser {
       cause.kind === OTHER_CAUSES ||
       this.#placeOf(viewer, cause.kind).type === SHARED_TYPE ||
       this.#isVisible(viewer, cause.kind);
-    return { causes: causes.filter(isShown), isTruncated, unavailable };
+    const missing = new Set([...unavailable, ...(this.#parts.dead?.() ?? [])]);
+    return { causes: causes.filter(isShown), isTruncated, unavailable: [...missing] };
   }
 
   #isPlainType(viewer: ActorViewer, kind: string): boolean {

@@ -145,9 +145,7 @@ export function shareTypeReports(
         reporter.failures(filter),
         askOthers('failures', filter, isFailedTurnList),
       ]);
-      // A dead member has no active actors, but it has the records of its failures.
-      const dead = members().flatMap(({ node, status }) => (status === 'dead' ? node : []));
-      return { answers: [own, ...answers], unavailable: [...unavailable, ...dead] };
+      return { answers: [own, ...answers], unavailable };
     },
     types: async (tenant) => {
       const others = otherMembers();

@@ -44,6 +44,7 @@ const LineSchema = Type.Object({
   stack: optionalText,
   correlationId: optionalText,
   suppressed: Type.Optional(Type.Integer({ minimum: 1 })),
+  lastAtMs: Type.Optional(Type.Number()),
 });
 const checkLine = checker(LineSchema);
 
@@ -94,12 +95,13 @@ export const failedTurnLines = ({ sinceMs, tenant, kind, key }: FailedTurnFilter
 /** Groups the result of `failedTurnLines`. A line that describes no failed turn is ignored. */
 export function failedTurnsIn(
   lines: readonly (LogLine | object)[],
-  { tenant, kind, key }: FailedTurnFilter,
+  { tenant, kind, key, sinceMs = 0 }: FailedTurnFilter,
 ): FailedTurnList {
   const causes = lines.flatMap((each) => {
     const line = checkLine(each);
     if (!line.ok) return [];
     const isSelected =
+      (line.value.lastAtMs ?? sinceMs) >= sinceMs &&
       (tenant === undefined || (line.value.tenant ?? null) === tenant) &&
       (kind === undefined || line.value.kind === kind) &&
       (key === undefined || line.value.key === key);
@@ -110,7 +112,7 @@ export function failedTurnsIn(
 
 function causeOf(line: Static<typeof LineSchema>): FailedTurns {
   const { key, trigger = 'call', attempt = 1, correlationId = null } = line;
-  const atMs = Date.parse(line.time);
+  const atMs = line.lastAtMs ?? Date.parse(line.time);
   return {
     fingerprint: line.fingerprint,
     tenant: line.tenant ?? null,

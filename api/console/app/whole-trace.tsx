@@ -1,4 +1,4 @@
-/** The runs, turns and failed requests of one trace, each below the one that has caused it. */
+/** The runs, turns and requests of one trace, each below the one that has caused it. */
 
 import type { SkeinClient, TracePartView, WholeTraceView } from 'skein/client';
 import { actorsLink } from './actors-page.tsx';

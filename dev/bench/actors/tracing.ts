@@ -27,6 +27,7 @@ const endpoint = `http://127.0.0.1:${(collector.address() as AddressInfo).port}/
 const exported = { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: endpoint };
 const sampled = { OTEL_TRACES_SAMPLER: 'parentbased_traceidratio' };
 const SETTINGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'no tracing, as a control': { OTEL_SDK_DISABLED: 'true' },
   'no export': {},
   '1 % exported': { ...exported, ...sampled, OTEL_TRACES_SAMPLER_ARG: '0.01' },
   '10 % exported': { ...exported, ...sampled, OTEL_TRACES_SAMPLER_ARG: '0.1' },

@@ -61,6 +61,9 @@ it('shows a failure to its tenant and to admins, through a restart and until the
     count: 60,
   };
   expect(found).toMatchObject({ causes: [cause], unavailable: [] });
+  const after = new Date(Date.parse(found.causes[0].lastAt) + 1);
+  for (const filter of [{ since: after }, { kind: 'other' }, { key: 'bob' }])
+    expect((await acme.failedTurns(filter)).causes, JSON.stringify(filter)).toEqual([]);
   expect((await operator.failedTurns()).causes).toEqual([]);
   expect((await operator.failedTurns({ kind: 'cart', key: 'ada' })).causes).toEqual([]);
   await expect(operator.failedTurns({ allTenants: true })).rejects.toThrow('ROLE_MISSING');
@@ -91,7 +94,9 @@ it('shows a failure to its tenant and to admins, through a restart and until the
   expect(JSON.parse(await skein('failures', '--json'))).toMatchObject([cause]);
   const again = clientOf(app.url, dataDir, 'acme', 'runner');
   for (let calls = 0; calls < 60; calls++) await again.ask('cart', 'ada', 'pay').catch(() => null);
+  expect(await skein('alerts')).toContain('cart.pay of tenant acme');
   await app.tenant('acme').delete();
+  expect(await skein('alerts')).not.toContain('acme');
   expect(JSON.parse(await skein('failures', '--json'))).toEqual([]);
   await app.tenant('acme').configure({});
   await app.tenant('acme').deploy({ files: FAILING_SHOP });

@@ -72,7 +72,11 @@ withChromium('a cluster', () => {
 
       for (const order of ORDERS) {
         const { parts } = await new SkeinClient({ url, key }).wholeTrace(traceIdOf(order));
-        expect(parts.map(({ depth, name }) => `${depth} ${name}`)).toEqual([
+        expect(
+          parts
+            .filter(({ kind }) => kind !== 'request')
+            .map(({ depth, name }) => `${depth} ${name}`),
+        ).toEqual([
           '0 order',
           '1 ship',
           `1 account/${order}.add`,

@@ -106,6 +106,12 @@ export const NOT_SHOWN: Record<string, Record<string, string>> = {
   getRun: { waitMs: 'a run that finishes meanwhile', latest: 'a run that has continued as new' },
   evaluatePolicy: { args: 'a call whose resource is an argument' },
   getTenantHealth: { spanMs: 'work that is older than a minute' },
+  listFailedTurns: Object.fromEntries(
+    ['since', 'kind', 'key', 'allTenants'].map((name) => [
+      name,
+      'failed turns of several actors and tenants',
+    ]),
+  ),
   getResult: { waitMs: 'a run that finishes meanwhile' },
   getCodeRun: { waitMs: 'a run that finishes meanwhile', logs: 'code that logs' },
   listWaitingEvents: { after: 'events behind a quota', limit: 'events behind a quota' },

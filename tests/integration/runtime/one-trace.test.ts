@@ -125,6 +125,10 @@ it('exports every hop below the span that caused it, under the names of the appl
   expect(await skein('trace', TRACE)).toMatch(
     /everything in trace.*\nrun order.*\n {2}run ship.*\n {2}turn account\/a\.add.*\n {4}turn bank\/a\.book.*\n {6}run invoice.*\nrun paid/s,
   );
+  expect(await skein('trace', traceparentOf(SENDER).toUpperCase())).toMatch(
+    new RegExp(`request POST /v1/runs/\\{id\\}/signal.*${run.id}`, 's'),
+  );
+  expect(await skein('logs', '--run', ` ${TRACE.toUpperCase()}\n`)).toContain('ship a');
   const { stdout, stderr } = await skeinInProcess(['trace', run.id], dataDir);
   expect(stdout).toContain('turn account/a.add');
   const { path } = await acme.client.trace(run.id);
@@ -149,11 +153,25 @@ it('shows a tenant only its own parts of a trace that another tenant has joined'
   await rival.post('actors/account', { key: 'secret', type: 'fail' }, shared);
   const own = await acme.client.wholeTrace(shared);
   expect(checker(WHOLE_TRACE.answer)(own)).toMatchObject({ ok: true });
-  expect(own).toMatchObject({ traceId: shared, parts: [{ kind: 'run', name: 'invoice' }] });
+  expect(own.traceId).toBe(shared);
+  expect(own.parts).toContainEqual(expect.objectContaining({ kind: 'run', name: 'invoice' }));
+  expect(new Set(own.parts.map((part) => part.tenant))).toEqual(new Set(['acme']));
   const { parts } = await rival.client.wholeTrace(shared);
   expect(new Set(parts.map((part) => part.tenant))).toEqual(new Set(['rival']));
   await expect(rival.client.wholeTrace(own.parts[0].correlationId)).rejects.toThrow(
     'TRACE_NOT_FOUND',
+  );
+});
+
+it('finds the line of a failed run by its trace and by its workflow', async () => {
+  const traceId = 'a1'.repeat(16);
+  await acme.post(
+    'runs?waitMs=60000',
+    { workflow: 'invoice', input: { toString: 0, valueOf: 0 } },
+    traceId,
+  );
+  expect(await skein('logs', '--run', traceId, '--skill', 'invoice', '--json')).toMatch(
+    new RegExp(`"traceId":"${traceId}".*"message":"run failed"`),
   );
 });
 
@@ -170,7 +188,7 @@ it('gives every actor call an ID that finds it, until its tenant is deleted', as
   expect(await skein('logs', '--run', failed.correlationId)).toContain('turn failed');
   const refused = await rival.client.ask('nobody', 'k', 'add').catch((error) => error);
   await until('the refused request is stored', async () =>
-    (await skein('trace', refused.correlationId)).includes('request POST /v1/actors/{id}'),
+    (await skein('trace', refused.correlationId)).includes('request nobody/k.add'),
   );
 
   await until('the turns have ended', () =>

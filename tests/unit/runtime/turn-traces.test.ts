@@ -74,8 +74,8 @@ it('bounds the unsampled failures that it exports', async () => {
 
 it("traces an application's plain actors, but not Skein's own", async () => {
   const { turn, exported } = setUp(1);
-  for (const [at, kind] of ['SkeinEvents', 'workflow-gate', 'door'].entries())
-    turn(idOf(at), { kind, tenant: null });
+  turn(idOf(1), { tenant: null, isInternal: true });
+  turn(idOf(2), { tenant: null });
   expect(await exported()).toEqual([idOf(2)]);
 });
 
