@@ -50,6 +50,9 @@ function nameOf(span: SpanRecord, parent: SpanRecord | undefined): string {
   const { name, attributes } = span;
   const { 'skein.plan': plan, 'skein.via': via, 'skein.target': target } = attributes;
   if (name === 'run' && plan !== undefined) return `run ${plan}`;
+  // A caller can name any method, and backends make a metric series of each span name.
+  if (partKindOf(span) === 'turn' && attributes['skein.error'] === 'MESSAGE_UNHANDLED')
+    return `turn ${attributes['skein.kind']}.(other)`;
   if (name.startsWith('step ') && via)
     return NAMED_ROUTES.has(via) ? `${via} ${target}` : `step ${subjectOf(span)}`;
   if (name.startsWith('attempt ') && parent) return `attempt ${subjectOf(parent)}`;
@@ -60,6 +63,10 @@ function nameOf(span: SpanRecord, parent: SpanRecord | undefined): string {
   const host = call.startsWith('http.') ? URL.parse(url)?.host : undefined;
   return host ? `${call} ${host}` : call;
 }
+
+/** Hides the query and the fragment of each URL in a text, because they often carry a token or a signature. */
+export const withoutQueries = (text: string): string =>
+  text.replace(/https?:\/\/\S+/gi, (url) => url.replace(/[?#].*/, '?REDACTED'));
 
 /** Returns the spans of one run, turn or request as they are exported. */
 export function exportedSpans(
@@ -85,12 +92,16 @@ export function exportedSpans(
   };
   return spans.filter(isShown).map((span) => {
     const { [OF_TURN]: _, ...attributes } = span.attributes;
+    const detail = attributes['skein.detail'];
+    const redacted = typeof detail === 'string' && { 'skein.detail': withoutQueries(detail) };
+    const isCancelled = which !== 'legacy' && attributes['skein.error'] === 'RUN_CANCELLED';
     return {
       ...span,
       traceId: root ? exportedTraceIdOf(root) : span.traceId,
       parentSpanId: parentIdOf(span),
       name: which === 'legacy' ? span.name : nameOf(span, byId.get(span.parentSpanId ?? '')),
-      attributes: { ...attributes, 'skein.correlation_id': span.traceId },
+      error: isCancelled ? null : span.error && withoutQueries(span.error),
+      attributes: { ...attributes, ...redacted, 'skein.correlation_id': span.traceId },
     };
   });
 }

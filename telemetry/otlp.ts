@@ -11,6 +11,7 @@ import {
 import type { Resource } from '@opentelemetry/resources';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace';
 import { type Log, type NodeId, reasonOf, traceparentFields } from '../contracts/index.ts';
+import { withoutQueries } from './exported-spans.ts';
 import type { LogLine } from './log-line.ts';
 import type { MetricPush } from './metrics.ts';
 import {
@@ -169,6 +170,8 @@ export async function startLogSender(node: NodeId, version: string): Promise<Sen
       ...fields
     } = line;
     const own = traceId === correlationId ? {} : { correlationId };
+    const attributes = JSON.parse(JSON.stringify({ ...own, ...fields }));
+    if (typeof attributes.error === 'string') attributes.error = withoutQueries(attributes.error);
     const atMs = hrTime(Date.parse(time));
     return {
       hrTime: atMs,
@@ -180,7 +183,7 @@ export async function startLogSender(node: NodeId, version: string): Promise<Sen
       ...(traceId
         ? { spanContext: { traceId, spanId: NO_SPAN, traceFlags: TraceFlags.SAMPLED } }
         : {}),
-      attributes: JSON.parse(JSON.stringify({ ...own, ...fields })),
+      attributes,
       resource,
       instrumentationScope: SCOPE,
       droppedAttributesCount: 0,

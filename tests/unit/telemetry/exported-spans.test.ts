@@ -90,3 +90,36 @@ it('lists the parts of a trace whose callers name each other as parents', () => 
     ['y', 1],
   ]);
 });
+
+it.each(['application', 'legacy'])('hides the query and the fragment of a URL (%s)', (which) => {
+  const detail = 'https://maps.example/v1/7?key=hush&q=1 socket hang up';
+  const error = 'is it down? the request to HTTP://maps.example/#hush failed';
+  const request = span('h', null, 'host call http.request', { 'skein.detail': detail });
+  expect(exportedSpans([{ ...request, error }], which)).toMatchObject([
+    {
+      attributes: { 'skein.detail': 'https://maps.example/v1/7?REDACTED socket hang up' },
+      error: 'is it down? the request to HTTP://maps.example/?REDACTED failed',
+    },
+  ]);
+  expect(request.attributes['skein.detail']).toBe(detail);
+});
+
+it('does not export a cancelled run as an error', () => {
+  const exported = (code, which) =>
+    exportedSpans([{ ...span('r', null, 'run', { 'skein.error': code }), error: 'why' }], which)[0];
+  expect(exported('RUN_CANCELLED')).toMatchObject({
+    error: null,
+    attributes: { 'skein.error': 'RUN_CANCELLED' },
+  });
+  expect(exported('RUN_CANCELLED', 'legacy').error).toBe('why');
+  expect(exported('SKILL_THREW').error).toBe('why');
+});
+
+it('does not name a span after a method that the actor lacks', () => {
+  const turn = span('t', null, 'turn door.open-17', {
+    'skein.turn': 't',
+    'skein.kind': 'door',
+    'skein.error': 'MESSAGE_UNHANDLED',
+  });
+  expect(exportedSpans([turn])).toMatchObject([{ name: 'turn door.(other)' }]);
+});
