@@ -422,6 +422,7 @@ export {
   inTraceOfCaller,
   isInTrace,
   logIdsOf,
+  TRACE_HOPS_MAX,
   type TracedWork,
   traceIdOf,
   traceKeyOf,

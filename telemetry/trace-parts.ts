@@ -47,7 +47,7 @@ export function partsOfTrace(spans: readonly SpanRecord[]): readonly TracePart[]
   const visit = (span: SpanRecord, depth: number): void => {
     const kind = partKindOf(span);
     if (!kind || parts.has(span)) return;
-    const link = span.attributes[LINK];
+    const link = span.attributes['skein.trigger'] === 'reminder' && span.attributes[LINK];
     const setIn = typeof link === 'string' ? traceparentFields(link).traceId : undefined;
     parts.set(span, { kind, name: partNameOf(span), depth, span, setIn });
     for (const each of caused.get(span) ?? []) visit(each, depth + 1);

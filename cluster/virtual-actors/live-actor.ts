@@ -241,7 +241,7 @@ export class LiveActor implements LocalMailbox {
   #report(
     cause: Cause,
     turn: Turn,
-    { context, callerTrace }: TurnTrace,
+    { context, callerTrace, link }: TurnTrace,
     { error, elapsedMs }: Pick<TurnReport, 'error' | 'elapsedMs'>,
   ): void {
     const { definition, ports, report } = this.#type;
@@ -266,7 +266,7 @@ export class LiveActor implements LocalMailbox {
       isInternal: this.#type.isInternal,
       isStep: cause.origin?.isStep,
       callerTrace,
-      setBy: cause.fired?.setBy,
+      setBy: cause.fired?.setBy ?? link,
     });
   }
 

@@ -41,7 +41,7 @@ export interface TurnReport extends TurnFacts {
   readonly isStep?: boolean | undefined;
   /** The span that has caused the turn. `logIdsOf` and `traceIdOf` take the trace ID from it. */
   readonly callerTrace?: TraceHeaders | undefined;
-  /** The `traceparent` of the turn that has set the reminder. */
+  /** The `traceparent` of the turn that has set the reminder, or has sent the message from another trace. */
   readonly setBy?: string | undefined;
 }
 

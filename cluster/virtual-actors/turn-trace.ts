@@ -1,4 +1,7 @@
-/** Places a turn in a trace. A message continues the trace of its sender, and a reminder starts one that links back. */
+/**
+ * Places a turn in a trace. A message continues the trace of its sender. A reminder starts one that links back, and so
+ * does a message at the end of a long chain.
+ */
 import {
   type CorrelationId,
   causedBy,
@@ -6,6 +9,7 @@ import {
   inTraceOfCaller,
   isCorrelationId,
   isTraceHeaders,
+  TRACE_HOPS_MAX,
   type TraceContext,
   type TraceHeaders,
 } from '../../contracts/index.ts';
@@ -18,19 +22,30 @@ export interface MessageOrigin {
   readonly callerTrace?: TraceHeaders | undefined;
   /** Whether a step of a run waits for the turn. */
   readonly isStep?: boolean;
+  /** The length of the chain of durable messages that ends with this one, within its trace. Default: 0. */
+  readonly hops?: number;
 }
 
 export interface TurnTrace {
   /** The turn's own span. */
   readonly context: TraceContext;
   readonly callerTrace: TraceHeaders | undefined;
+  readonly hops: number;
+  /** The `traceparent` of the sender, if the turn has left its trace. */
+  readonly link?: string | undefined;
 }
 
 export function beginTurnTrace(origin: MessageOrigin | undefined, ids: IdSource): TurnTrace {
-  const callerTrace = origin?.callerTrace;
+  const { callerTrace, hops = 0 } = origin ?? {};
+  if (hops > TRACE_HOPS_MAX)
+    return { ...beginTurnTrace(undefined, ids), link: callerTrace?.traceparent };
   const correlationId =
     origin?.correlationId ?? inTraceOfCaller(ids.generateTraceId() as CorrelationId, callerTrace);
-  return { context: { correlationId, spanId: ids.generateSpanId(), sampled: false }, callerTrace };
+  return {
+    context: { correlationId, spanId: ids.generateSpanId(), sampled: false },
+    callerTrace,
+    hops,
+  };
 }
 
 /** Returns the origin of a message that the span `trace` sends. */
@@ -42,10 +57,16 @@ export const originOf = (trace: TraceContext, caller?: TraceHeaders): MessageOri
 /** Checks an origin that another node has sent. An invalid one must not cost the message. */
 export function readOrigin(given: unknown): MessageOrigin | undefined {
   if (typeof given !== 'object' || given === null) return undefined;
-  const { correlationId: id, callerTrace, isStep } = given as Readonly<Record<string, unknown>>;
+  const {
+    correlationId: id,
+    callerTrace,
+    isStep,
+    hops,
+  } = given as Readonly<Record<string, unknown>>;
   return {
     correlationId: typeof id === 'string' && isCorrelationId(id) ? id : undefined,
     callerTrace: isTraceHeaders(callerTrace) ? callerTrace : undefined,
     isStep: isStep === true,
+    ...(typeof hops === 'number' && { hops }),
   };
 }

@@ -140,7 +140,7 @@ export class Turn {
         const { kind, key: receiver } = Object(to) as typeof to;
         const refused = checkAddress(kind, receiver);
         if (refused) valueIn(refused);
-        const origin = originOf(trace, callerTrace);
+        const origin = { ...originOf(trace, callerTrace), hops: options.trace.hops + 1 };
         this.sends.push({ kind, key: receiver, type: checkType(type), payload, origin });
       },
       tell: (handle, type, given) => {

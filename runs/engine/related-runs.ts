@@ -20,6 +20,7 @@ import { outcomeOf } from '../history/load-run.ts';
 import { type RunRecord, waitsIn } from '../history/run-record.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
+import { traceOfContinuation } from '../history/run-trace.ts';
 import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
 import { withOwnLabels } from '../workflow/labels.ts';
 import type { InheritedKeys } from './inherited-keys.ts';
@@ -90,7 +91,8 @@ export class RelatedRuns implements RunRelations {
     const stream = { after: before.stream.last, previous: before.started.runId };
     const events: readonly RunEvent[] =
       stream.after > 0 ? [{ type: 'stream.continued', ...stream }, ...signals] : signals;
-    return this.createAfter({ ...run, plan: { ...run.plan, labels } }, before, events);
+    const trace = traceOfContinuation(before.started, run.callerTrace);
+    return this.createAfter({ ...run, ...trace, plan: { ...run.plan, labels } }, before, events);
   }
 
   /**

@@ -260,5 +260,7 @@ export function runStarted(
     ...(isNodeBound ? { isNodeBound } : {}),
     ...(args.terms.origin?.spanId ? { parentSpanId: args.terms.origin.spanId } : {}),
     ...(args.callerTrace ? { traceparent: args.callerTrace.traceparent } : {}),
+    ...(args.traceHops && { traceHops: args.traceHops }),
+    ...(args.traceLink && { traceLink: args.traceLink }),
   };
 }

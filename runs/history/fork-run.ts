@@ -186,6 +186,8 @@ export async function forkStarted(
     context: _,
     atMs: __,
     traceparent: ___,
+    traceHops: _hops,
+    traceLink: _link,
     acceptedAtMs: _accepted,
     startByMs: _deadline,
     seed: _seed,

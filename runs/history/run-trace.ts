@@ -6,11 +6,14 @@
  */
 import { hash } from 'node:crypto';
 import {
+  causedBy,
   describeCallWait,
   hostWaitIn,
   type RecordedEvent,
   type SkeinError,
+  TRACE_HOPS_MAX,
   type TraceContext,
+  type TraceHeaders,
 } from '../../contracts/index.ts';
 import { CALLER_TRACE, LINK, type SpanRecord } from '../../telemetry/index.ts';
 import type { Wait } from '../engine/plan-waits.ts';
@@ -53,6 +56,16 @@ export const traceOfCheck = (
   place: Place,
 ): TraceContext | undefined => under(run, checkKey(place));
 
+/** A continuation stays in its caller's trace, up to a limit. Any other starts a trace, which links to the run before it. */
+export function traceOfContinuation(
+  { context, traceHops = 0 }: Pick<RunStarted, 'context' | 'traceHops'>,
+  callerTrace: TraceHeaders | undefined,
+) {
+  return callerTrace && traceHops < TRACE_HOPS_MAX
+    ? { callerTrace, traceHops: traceHops + 1 }
+    : { callerTrace: undefined, traceLink: context && causedBy(context, callerTrace).traceparent };
+}
+
 type Attributes = Record<string, string | number | boolean>;
 type Draft = { -readonly [K in keyof SpanRecord]: SpanRecord[K] } & { attributes: Attributes };
 
@@ -84,7 +97,7 @@ class RunSpans {
     this.#run = run;
     this.#node = run.node;
     this.#last = { type: 'run.started', atMs };
-    const { runId, plan, node, tenant, traceparent } = run;
+    const { runId, plan, node, tenant, traceparent, traceLink } = run;
     const caller = traceparent === undefined ? undefined : { [CALLER_TRACE]: traceparent };
     const attributes = {
       'skein.run': runId,
@@ -92,6 +105,7 @@ class RunSpans {
       'skein.node': node,
       'skein.tenant': tenant,
       ...caller,
+      ...(traceLink && { [LINK]: traceLink }),
     };
     this.#begin('run', 'run', atMs, { name: 'run', attributes });
   }
