@@ -418,7 +418,6 @@ export {
   traceparentFields,
 } from './tracing/trace-headers.ts';
 export {
-  correlationIdFor,
   inTraceOfCaller,
   isInTrace,
   logIdsOf,

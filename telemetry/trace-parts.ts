@@ -11,8 +11,8 @@ export interface TracePart {
   /** The number of parts above it. */
   readonly depth: number;
   readonly span: SpanRecord;
-  /** For the turn of a reminder, the trace in which the reminder was set. */
-  readonly setIn: string | undefined;
+  /** For a reminder or a continuation, the earlier trace that has caused it. */
+  readonly linkedTrace: string | undefined;
 }
 
 /** Returns the name under which a part is shown. */
@@ -48,8 +48,8 @@ export function partsOfTrace(spans: readonly SpanRecord[]): readonly TracePart[]
     const kind = partKindOf(span);
     if (!kind || parts.has(span)) return;
     const link = span.attributes['skein.trigger'] === 'reminder' && span.attributes[LINK];
-    const setIn = typeof link === 'string' ? traceparentFields(link).traceId : undefined;
-    parts.set(span, { kind, name: partNameOf(span), depth, span, setIn });
+    const linkedTrace = typeof link === 'string' ? traceparentFields(link).traceId : undefined;
+    parts.set(span, { kind, name: partNameOf(span), depth, span, linkedTrace });
     for (const each of caused.get(span) ?? []) visit(each, depth + 1);
   };
   for (const root of [...(caused.get(undefined) ?? []), ...roots]) visit(root, 0);

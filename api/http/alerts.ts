@@ -36,6 +36,9 @@ const AlertSchema = Type.Object(
 /** An active alert. */
 export type AlertView = Static<typeof AlertSchema>;
 
+/** These alerts are about the whole cluster, and their text does not name their culprit. */
+const OF_ALL_TENANTS: ReadonlySet<string> = new Set(['runs are failing']);
+
 /** Only an admin sees the work of other tenants. An operator learns that it has alerts, and nothing else. */
 export function alertsVisibleTo(
   { role, tenant }: Pick<Caller, 'role' | 'tenant'>,
@@ -46,8 +49,7 @@ export function alertsVisibleTo(
   for (const alert of alerts) {
     const { culprit, ...anonymous } = alert;
     if (!culprit || culprit.tenant === tenant) visible.push(alert);
-    // An alert about the whole cluster has a culprit that its text does not name.
-    else if (!alert.summary.includes(`tenant ${culprit.tenant}`)) visible.push(anonymous);
+    else if (OF_ALL_TENANTS.has(alert.name)) visible.push(anonymous);
     else hidden.push(alert);
   }
   const [first] = hidden;

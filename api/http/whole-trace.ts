@@ -24,7 +24,7 @@ const PartSchema = Type.Object(
     correlationId: text,
     run: orNull('The ID of a run, or of the run that a request is about.'),
     actor: Type.Union([Type.Object({ kind: text, key: text }, closed), Type.Null()]),
-    setIn: orNull('For the turn of a reminder, the trace in which the reminder was set.'),
+    linkedTrace: orNull('For a reminder or a continuation, the earlier trace that has caused it.'),
     startedAt: Type.String({ format: 'date-time' }),
     elapsedMs: Type.Number({ minimum: 0 }),
     isOpen: Type.Boolean(),
@@ -45,7 +45,7 @@ export type TracePartView = Static<typeof PartSchema>;
 /** The runs, actor turns and requests of one trace. */
 export type WholeTraceView = Static<typeof WholeTraceSchema>;
 
-function viewOf({ kind, name, depth, setIn, span }: TracePart): TracePartView {
+function viewOf({ kind, name, depth, linkedTrace, span }: TracePart): TracePartView {
   const textIn = (attribute: string): string | null =>
     span.attributes[attribute]?.toString() ?? null;
   const code = (textIn('skein.error') ?? 'INTERNAL') as ErrorCode;
@@ -59,7 +59,7 @@ function viewOf({ kind, name, depth, setIn, span }: TracePart): TracePartView {
     run: textIn('skein.run'),
     actor:
       kind === 'turn' ? { kind: textIn('skein.kind') ?? '', key: textIn('skein.key') ?? '' } : null,
-    setIn: setIn ?? null,
+    linkedTrace: linkedTrace ?? null,
     startedAt: new Date(span.startMs).toISOString(),
     elapsedMs: Math.round(Math.max(0, span.endMs - span.startMs) * 100) / 100,
     isOpen: span.attributes['skein.open'] === true,

@@ -75,8 +75,10 @@ export async function traceCommand(wanted: string, options: TraceOptions): Promi
   if (isBrief) for (const sentence of explanation(named)) printLine(wrap(sentence, 0));
   else showTrace(named, options.all);
   const hasMore = parts.some(
-    ({ span, setIn }) =>
-      span.traceId !== first.traceId || setIn || (!runIn(spans) && 'skein.run' in span.attributes),
+    ({ span, linkedTrace }) =>
+      span.traceId !== first.traceId ||
+      linkedTrace ||
+      (!runIn(spans) && 'skein.run' in span.attributes),
   );
   if (whole && hasMore && !isBrief) {
     printLine();

@@ -12,7 +12,7 @@ const DEPTH_MAX = 8;
 const ERROR_LENGTH = 400;
 
 /** The JSON of a part. */
-export const partSummary = ({ kind, name, depth, setIn, span }: TracePart) => ({
+export const partSummary = ({ kind, name, depth, linkedTrace, span }: TracePart) => ({
   kind,
   name,
   depth,
@@ -22,14 +22,14 @@ export const partSummary = ({ kind, name, depth, setIn, span }: TracePart) => ({
   startMs: span.startMs,
   endMs: span.endMs,
   error: span.error,
-  setIn: setIn ?? null,
+  linkedTrace: linkedTrace ?? null,
 });
 
 export function showWholeTrace({ traceId, spans, isTruncated }: WholeTrace): void {
   const parts = partsOfTrace(spans);
   const whole = extentOf(parts.map(({ span }) => span));
   const hasTenants = new Set(parts.map(({ span }) => span.attributes['skein.tenant'])).size > 1;
-  const rowsOf = ({ kind, name, depth, setIn, span }: TracePart): readonly Row[] => {
+  const rowsOf = ({ kind, name, depth, linkedTrace, span }: TracePart): readonly Row[] => {
     const indent = ' '.repeat(2 * Math.min(depth, DEPTH_MAX));
     const { 'skein.run': run, 'skein.error': code, 'skein.open': isOpen } = span.attributes;
     const label = truncate(`${indent}${kind} ${printable(name)}`, LABEL_COLUMNS);
@@ -40,7 +40,7 @@ export function showWholeTrace({ traceId, spans, isTruncated }: WholeTrace): voi
     return [
       [error ? red(label) : label, ...timeCells(span, whole, isOpen ? '…' : '')],
       ...(facts.length === 0 ? [] : [dim(`${indent}  ${printable(facts.join(', '))}`)]),
-      ...(setIn === undefined ? [] : [dim(`${indent}  a reminder that was set in trace ${setIn}`)]),
+      ...(linkedTrace === undefined ? [] : [dim(`${indent}  caused by trace ${linkedTrace}`)]),
       ...why.map((text) => `${indent}  ${red(text.trim())}`),
     ];
   };

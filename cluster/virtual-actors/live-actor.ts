@@ -266,7 +266,7 @@ export class LiveActor implements LocalMailbox {
       isInternal: this.#type.isInternal,
       isStep: cause.origin?.isStep,
       callerTrace,
-      setBy: cause.fired?.setBy ?? link,
+      link: cause.fired?.setBy ?? link,
     });
   }
 

@@ -42,7 +42,7 @@ export interface TurnReport extends TurnFacts {
   /** The span that has caused the turn. `logIdsOf` and `traceIdOf` take the trace ID from it. */
   readonly callerTrace?: TraceHeaders | undefined;
   /** The `traceparent` of the turn that has set the reminder, or has sent the message from another trace. */
-  readonly setBy?: string | undefined;
+  readonly link?: string | undefined;
 }
 
 /** Receives every turn of a node. It is called on the hot path, so it must be fast and must not throw. */

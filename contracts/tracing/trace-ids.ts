@@ -4,8 +4,7 @@
  * found and erased. The correlation ID of such work therefore starts with the second half of the trace ID, which is
  * its random part, so the indexes of correlation IDs also find everything in a trace.
  */
-import { type CorrelationId, newCorrelationId } from '../ids.ts';
-import type { Random } from '../interfaces/random.ts';
+import type { CorrelationId } from '../ids.ts';
 import { type TraceHeaders, traceparentFields } from './trace-headers.ts';
 
 const HALF = 16;
@@ -32,10 +31,6 @@ export const inTraceOfCaller = (
     ? ((traceKeyOf(traceparentFields(caller.traceparent).traceId) +
         id.slice(HALF)) as CorrelationId)
     : id;
-
-/** Returns the correlation ID for new work. */
-export const correlationIdFor = (caller: TraceHeaders | undefined, random: Random): CorrelationId =>
-  inTraceOfCaller(newCorrelationId(random), caller);
 
 /** A run or a turn, with the trace that it continues. */
 export interface TracedWork {

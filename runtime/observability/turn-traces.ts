@@ -115,7 +115,7 @@ export class TurnTraces {
 }
 
 function spanOfTurn(turn: TurnReport): SpanRecord {
-  const { spanId, tenant, kind, method, version, error, setBy } = turn;
+  const { spanId, tenant, kind, method, version, error, link } = turn;
   const caller = turn.callerTrace?.traceparent;
   return {
     traceId: turn.correlationId,
@@ -136,7 +136,7 @@ function spanOfTurn(turn: TurnReport): SpanRecord {
       ...(version !== undefined && { 'skein.version': version }),
       ...(error && { 'skein.error': error.code }),
       ...(caller !== undefined && { [CALLER_TRACE]: caller }),
-      ...(setBy !== undefined && { [LINK]: setBy }),
+      ...(link !== undefined && { [LINK]: link }),
     },
     error: error?.message.slice(0, ERROR_LENGTH) ?? null,
   };

@@ -1,8 +1,10 @@
 /** The failed turns of a time range. The URL can select a `range`, a `kind` and, for an admin, `tenants=all`. */
+
 import type { SkeinClient } from 'skein/client';
 import { FailedTurns } from './failed-turns.tsx';
 import { linkTo, useParameters } from './parameters.ts';
-import { LAST_HOUR, rangeNamed, TIME_RANGES } from './time-range.ts';
+import { RangeChoice } from './range-choice.tsx';
+import { LAST_HOUR, rangeNamed } from './time-range.ts';
 
 export function FailuresPage(props: { client: SkeinClient; isAdmin: boolean }) {
   const { client, isAdmin } = props;
@@ -13,17 +15,7 @@ export function FailuresPage(props: { client: SkeinClient; isAdmin: boolean }) {
   return (
     <>
       <div class="card row">
-        <select
-          aria-label="Time range"
-          value={range.id}
-          onChange={(event) => change({ range: event.currentTarget.value })}
-        >
-          {TIME_RANGES.map(({ id, name }) => (
-            <option key={id} value={id}>
-              {name}
-            </option>
-          ))}
-        </select>
+        <RangeChoice range={range} change={change} />
         {isAdmin && (
           <button
             type="button"

@@ -1,4 +1,5 @@
 /** The first page: what is wrong, how many runs start, how many runs and turns fail, and how long runs take. */
+
 import type {
   AlertView,
   RunSummaryView,
@@ -14,8 +15,9 @@ import { OverviewCharts } from './overview-charts.tsx';
 import { errorRateOf, TenantTable } from './overview-tenants.tsx';
 import { BusiestWorkflows } from './overview-workflows.tsx';
 import { linkTo, type ParameterValues, useParameters } from './parameters.ts';
+import { RangeChoice } from './range-choice.tsx';
 import { ago, countOf, type Query, span, useQuery } from './session.ts';
-import { LAST_HOUR, rangeNamed, startOf, TIME_RANGES, type TimeRange } from './time-range.ts';
+import { LAST_HOUR, rangeNamed, startOf, type TimeRange } from './time-range.ts';
 import { UsageCard } from './usage-card.tsx';
 
 const EVERY_MS = 5_000;
@@ -273,17 +275,7 @@ export function OverviewPage({ client, isOperator, isAdmin, tenant }: OverviewPr
       <div class="row heading">
         <h1>Overview</h1>
         <ExperimentsChoice parameters={parameters} change={change} />
-        <select
-          aria-label="Time range"
-          value={range.id}
-          onChange={(event) => change({ range: event.currentTarget.value })}
-        >
-          {TIME_RANGES.map(({ id, name }) => (
-            <option key={id} value={id}>
-              {name}
-            </option>
-          ))}
-        </select>
+        <RangeChoice range={range} change={change} />
       </div>
       {all.value && hasOthers && (
         <>

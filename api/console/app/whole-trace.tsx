@@ -40,15 +40,15 @@ function Parts({ trace, viewer }: { trace: WholeTraceView; viewer: Viewer }) {
       </div>
       <ul class="plain trace-parts">
         {timed.map((part) => {
-          const { id, kind, name, depth, error, setIn, elapsedMs, isOpen } = part;
+          const { id, kind, name, depth, error, linkedTrace, elapsedMs, isOpen } = part;
           const href = linkOf(part, viewer);
           return (
             <li key={id}>
               <span class="breaks" style={{ paddingLeft: `${12 * Math.min(depth, DEPTH_MAX)}px` }}>
                 <span class="dim">{kind}</span> {href ? <a href={href}>{name}</a> : name}
-                {setIn && (
+                {linkedTrace && (
                   <span class="dim">
-                    , a reminder that <a href={`#/traces/${setIn}`}>another trace</a> set
+                    , caused by <a href={`#/traces/${linkedTrace}`}>an earlier trace</a>
                   </span>
                 )}
                 {error && <div class="error">{`${error.code}: ${error.detail}`}</div>}

@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 import {
   causedBy,
-  correlationIdFor,
+  inTraceOfCaller,
   isInTrace,
+  newCorrelationId,
   outgoingHeaders,
 } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -68,7 +69,7 @@ it('samples every part of a trace that began in Skein as its root, although requ
 
 it('gives each piece of work in a trace its own correlation ID, by which the trace finds it', () => {
   const caller = { traceparent: `00-${'0'.repeat(16)}${'7'.repeat(16)}-${'b'.repeat(16)}-01` };
-  const ids = [1, 2].map(() => correlationIdFor(caller, realPorts.random));
+  const ids = [1, 2].map(() => inTraceOfCaller(newCorrelationId(realPorts.random), caller));
   expect(ids[0]).not.toBe(ids[1]);
   expect(ids.map((id) => isInTrace(id, `${'0'.repeat(16)}${'7'.repeat(16)}`))).toEqual([
     true,
