@@ -44,7 +44,7 @@ const POLL_INTERVAL_MS = 1_000;
 const BACKOFF_MS = { min: 1_000, max: 30_000 };
 /** The longest `Retry-After` that is honoured, so that a wrong one cannot stop the export. */
 const RETRY_AFTER_MS_MAX = 600_000;
-/** How long shutdown waits for a request in flight. */
+/** How long shutdown waits for the last requests. */
 const CLOSE_MS = 2_000;
 /** Items per request, which is about 200 KiB. */
 const BATCH_SIZE = 512;
@@ -53,8 +53,8 @@ const ATTEMPTS_MAX = 3;
 
 /**
  * Starts exporting the configured signals.
- * @returns a function that stops the export. The node sends the remaining items after its next
- * start.
+ * @returns a function that stops the export. It first sends what it can in a short time, because the node may never
+ * start again. The remaining items follow after the next start.
  */
 export async function startExport(
   config: ExportConfig | undefined,
@@ -112,9 +112,13 @@ class ExportLoop<P, T> {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    const sendsRest = this.#source.isInMemory === true;
+    const { clock } = this.#parts;
+    // A stored source leaves time to save its cursor, and keeps what an unavailable collector would not take.
+    const untilMs = clock.monotonicMs() + CLOSE_MS / 2;
+    const mayContinue = (): boolean =>
+      this.#source.isInMemory === true || (!this.#isUnavailable && clock.monotonicMs() < untilMs);
     const sent = this.#working.then(
-      () => sendsRest && this.#sendAll(() => true).catch(() => false),
+      () => mayContinue() && this.#sendAll(mayContinue).catch(() => false),
     );
     await within(this.#parts.timers, CLOSE_MS, sent);
     await this.#sender.close();
