@@ -68,6 +68,13 @@ function nameOf(span: SpanRecord, parent: SpanRecord | undefined): string {
 export const withoutQueries = (text: string): string =>
   text.replace(/https?:\/\/\S+/gi, (url) => url.replace(/[?#].*/, '?REDACTED'));
 
+/** OpenTelemetry's conventions count a response with status 400 or above as an error, and a cancellation not. */
+function errorOf({ error, attributes }: SpanRecord): string | null {
+  const { 'skein.error': code, 'http.response.status_code': status } = attributes;
+  if (code === 'RUN_CANCELLED') return null;
+  return error ?? (Number(status) >= 400 ? `status ${status}` : null);
+}
+
 /** Returns the spans of one run, turn or request as they are exported. */
 export function exportedSpans(
   spans: readonly SpanRecord[],
@@ -94,13 +101,13 @@ export function exportedSpans(
     const { [OF_TURN]: _, ...attributes } = span.attributes;
     const detail = attributes['skein.detail'];
     const redacted = typeof detail === 'string' && { 'skein.detail': withoutQueries(detail) };
-    const isCancelled = which !== 'legacy' && attributes['skein.error'] === 'RUN_CANCELLED';
+    const error = which === 'legacy' ? span.error : errorOf(span);
     return {
       ...span,
       traceId: root ? exportedTraceIdOf(root) : span.traceId,
       parentSpanId: parentIdOf(span),
       name: which === 'legacy' ? span.name : nameOf(span, byId.get(span.parentSpanId ?? '')),
-      error: isCancelled ? null : span.error && withoutQueries(span.error),
+      error: error && withoutQueries(error),
       attributes: { ...attributes, ...redacted, 'skein.correlation_id': span.traceId },
     };
   });

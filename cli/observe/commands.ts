@@ -114,12 +114,14 @@ export function addObserveCommands(program: CliCommand): void {
   const targetFlags = targets.flatMap(({ long }) => long ?? []);
   slo
     .add('rules', 'Print Prometheus alerting rules')
+    .offline()
     .example('skein slo rules --objective 99.5')
     .inherits(...targetFlags)
     .option('--legacy-names', 'name the alerts as release 7ea7b46b did, for existing routes')
     .handle(async (options: SloOptions) => (await import('./slo.ts')).rulesCommand(options));
   slo
     .add('dashboard', 'Print a Grafana dashboard')
+    .offline()
     .example('skein slo dashboard')
     .inherits(...targetFlags)
     .handle(async (options: SloOptions) => (await import('./slo.ts')).dashboardCommand(options));

@@ -43,6 +43,7 @@ export class CliCommand extends Command {
   exampleLine = '';
   #hasUrlOption = false;
   #isLocal = false;
+  #isOffline = false;
   readonly #inherited: string[] = [];
   readonly #rules: FlagRule[] = [];
   /** The positions of the arguments that name runs, each with a test for the texts that do not. */
@@ -77,6 +78,12 @@ export class CliCommand extends Command {
   /** Keeps a subcommand on the data directory although its parent takes `--url`. */
   local(): this {
     this.#isLocal = true;
+    return this;
+  }
+
+  /** Marks a subcommand that reads no cluster, and so needs no key although its parent takes `--url`. */
+  offline(): this {
+    this.#isOffline = true;
     return this;
   }
 
@@ -214,6 +221,7 @@ export class CliCommand extends Command {
   #isRemote(typed: readonly string[]): boolean {
     const { url, data, nats } = this.optsWithGlobals();
     const hasData = typed.includes('data');
+    if (this.#isOffline && !typed.includes('url')) return false;
     if (!this.#takesUrl()) {
       if (this.#isLocal && typed.includes('url'))
         this.error("error: this command works only on a node's machine, with --data");

@@ -88,9 +88,8 @@ const idStartsWith = (prefix: string): Condition => [
   `${prefix}~`,
 ];
 
-const isInTrace = (traceId: string): Condition => [
-  'correlation = ? OR (correlation >= ? AND correlation < ?)',
-  traceId,
+const continuesTrace = (traceId: string): Condition => [
+  'correlation >= ? AND correlation < ?',
   traceKeyOf(traceId),
   `${traceKeyOf(traceId)}~`,
 ];
@@ -115,7 +114,7 @@ export function sourceOf(selection: RunSelection): RunSource {
   const indexed = allOf(
     of && ['run IN (SELECT value FROM json_each(?))', JSON.stringify(of)],
     isById && hasPrefix,
-    traceId !== undefined && isInTrace(traceId),
+    traceId !== undefined && continuesTrace(traceId),
     isUnsucceeded ? [UNSUCCEEDED] : ofTenant,
   );
   const matching = allOf(

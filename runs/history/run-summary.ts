@@ -75,7 +75,7 @@ export interface RunSelection {
   readonly createdBy?: readonly string[];
   /** Selects the runs whose ID starts with this text, such as `run-8471ce`. */
   readonly prefix?: string;
-  /** Selects the runs in the trace with this W3C trace ID. */
+  /** @internal Selects the runs that continue this W3C trace. A run that started it has it as its correlation ID. */
   readonly traceId?: string;
 }
 

@@ -56,7 +56,7 @@ export async function wholeTrace(
   if (!runs.ok) return runs;
   // A node of release 454d930a ignores the filter.
   const ids = runs.value.map((run) => run.correlationId).filter((each) => isInTrace(each, traceId));
-  const others = ids.slice(0, RUNS_MAX).filter((each) => each !== id);
+  const others = [traceId, ...ids.slice(0, RUNS_MAX)].filter((each) => each !== id);
   const found = await Promise.all([turnsOf(traceId), ...others.map((each) => trace(each))]);
   const all = deduplicateSpans([...own, ...found.flat()]);
   const shown = Map.groupBy(all, (span) => span.traceId)

@@ -194,3 +194,11 @@ function headerProblem(headers: NonNullable<GuestRequest['headers']>): string | 
 /** Lets a service deduplicate retries of a request (draft-ietf-httpapi-idempotency-key-header). */
 const keyFor = (method: string, key: string | undefined): Record<string, string> =>
   key === undefined || isSafeMethod(method) ? {} : { 'idempotency-key': `"${key}"` };
+
+/** Returns the span attributes of an HTTP request that has got a response. */
+export function httpSpanAttributes(name: string, result: Result<Json>): Record<string, number> {
+  const response = name.startsWith('http.') && result.ok ? result.value : null;
+  const status =
+    typeof response === 'object' && response && 'status' in response && response.status;
+  return typeof status === 'number' ? { 'http.response.status_code': status } : {};
+}

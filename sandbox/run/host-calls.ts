@@ -22,6 +22,7 @@ import {
 import { identityOf } from '../../contracts/schemas.ts';
 import { STORAGE_READ, WAIT } from '../capabilities/call-table.ts';
 import { tracingOfCall } from '../capabilities/capability.ts';
+import { httpSpanAttributes } from '../capabilities/http.ts';
 import { LiveResponse, type PartSink } from '../capabilities/live-response.ts';
 import { modelSpanAttributes } from '../capabilities/llm.ts';
 import { guardedCall, type PolicyCheckContext } from '../policy/policy-check.ts';
@@ -173,7 +174,10 @@ export class HostCalls {
         endWallMs,
         ok: result.ok,
         detail,
-        attributes: modelSpanAttributes(name, args, result),
+        attributes: {
+          ...modelSpanAttributes(name, args, result),
+          ...httpSpanAttributes(name, result),
+        },
       }),
     );
     return { result, endWallMs };

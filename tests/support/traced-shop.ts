@@ -60,7 +60,7 @@ export async function startTracedShop() {
   const requests = new Map<string, string>();
   const server = createServer(({ url = '', headers }, response) => {
     requests.set(url.slice(1), String(headers.traceparent));
-    response.end();
+    response.writeHead(url.endsWith('/down') ? 503 : 200).end();
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;

@@ -163,6 +163,22 @@ it('shows a tenant only its own parts of a trace that another tenant has joined'
   );
 });
 
+it('exports a request that gets an error status as an error, although its run succeeds', async () => {
+  await acme.post('runs?waitMs=60000', { workflow: 'invoice', input: 'down' });
+  await namesTo('started/down', 'run invoice');
+  const chain = chainTo(collector.spans, shop.requests.get('started/down'));
+  expect(chain.filter(({ isError }) => isError).map(({ name }) => name)).toEqual([FETCH]);
+});
+
+it('finds a whole trace by the correlation ID of a child', async () => {
+  const { correlationId } = await order('e');
+  const { parts } = await acme.client.wholeTrace(correlationId);
+  const child = parts.find(({ name }) => name === 'ship');
+  const found = await acme.client.wholeTrace(child.correlationId);
+  expect(found).toMatchObject({ traceId: correlationId });
+  expect(found.parts[0]).toMatchObject({ name: 'order', depth: 0 });
+});
+
 it('finds the line of a failed run by its trace and by its workflow', async () => {
   const traceId = 'a1'.repeat(16);
   await acme.post(

@@ -110,6 +110,14 @@ it('tells that a command which needs a node ignores SKEIN_URL', async () => {
   }
 });
 
+it('prints the rules and the dashboard without a key, although SKEIN_URL is set', async () => {
+  for (const command of ['rules', 'dashboard']) {
+    vi.stubEnv('SKEIN_URL', `${node.httpUrl}`);
+    const printed = await skeinInProcess(['slo', command], join(root.path, 'laptop'));
+    expect(printed, command).toMatchObject({ code: 0, stderr: '' });
+  }
+});
+
 it('reports a schedule that cannot start in an alert, a series and the log, until it is paused', async () => {
   await node.schedules.trigger('typo');
   expect(await node.alerts.list()).toMatchObject([
