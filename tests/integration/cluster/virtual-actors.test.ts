@@ -131,7 +131,7 @@ it('reports an overloaded actor in the metrics and the alerts', FULL, async () =
   expect(metrics).toMatch(/^skein_virtual_waiting_receivers\{.*kind="slow".*\} 0$/m);
   expect(metrics).toMatch(/^skein_virtual_turn_duration_seconds_count\{.*kind="slow".*\} 8$/m);
   expect(await node.alerts.list()).toMatchObject([
-    { summary: expect.stringContaining(actor.address) },
+    { summary: expect.stringContaining('slow/hot'), culprit: { kind: 'slow', key: 'hot' } },
   ]);
 });
 

@@ -65,6 +65,7 @@ upgrade --rollback
 /** Each value is valid, and is neither the default nor that of a mode. A key may name the command before the flag. */
 export const JOB_VALUES: Readonly<Record<string, string>> = {
   '--alert-after': '7m',
+  '--alert-backlog': '7m',
   '--audit': '7',
   '--cheat': '100',
   '--cluster-storage': '1GiB',
@@ -74,6 +75,7 @@ export const JOB_VALUES: Readonly<Record<string, string>> = {
   '--encryption-key-file': 'SECRET_FILE',
   '--examples': 'EXAMPLES',
   '--expect': '7',
+  '--export-spans': 'all',
   '--faults': 'none',
   '--file': 'GROUPS',
   '--for': '9s',
