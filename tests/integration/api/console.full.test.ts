@@ -355,7 +355,7 @@ withChromium('the console', () => {
     const nobody = valueIn(node.system.refAt(`skein://${node.id}/main/root/nobody`));
     node.system.tell(nobody, 'hello', null);
     const { page, complaints: browserErrors } = await open(keyOf('operator'), '#/nodes');
-    await page.getByRole('link', { name: node.id }).click();
+    await page.getByRole('link', { name: node.id, exact: true }).click();
     await page.getByText('% CPU').first().waitFor();
     await page.getByText('hello to main/root/nobody').waitFor();
     // The node may have other dead letters too.

@@ -96,8 +96,8 @@ withChromium('a cluster', () => {
       await page.getByRole('searchbox').fill(traceIdOf('1'));
       await page.getByRole('searchbox').press('Enter');
       await page.getByRole('link', { name: 'bank/1.book' }).click();
-      await page.getByRole('link', { name: /^1{16}[0-9a-f]{16}$/ }).click();
-      await page.getByRole('link', { name: 'account/1.add' }).waitFor();
+      await page.getByRole('heading', { name: 'Actor types / bank / 1' }).waitFor();
+      expect(page.url()).toContain('?tenant=acme#/actors/');
     },
   );
 });
