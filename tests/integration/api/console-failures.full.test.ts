@@ -89,5 +89,12 @@ withChromium('the console', () => {
     while (await page.getByRole('button', { name: 'Stop following' }).isVisible())
       await Promise.all(Array.from({ length: 20 }, () => acme.ask('cart', 'ada', 'add')));
     await page.getByText('Stopped: 500 of up to 500 turns').waitFor();
+    await card('failed turns')
+      .getByRole('link', { name: /^[0-9a-f]{32}$/ })
+      .first()
+      .click();
+    await card('Whole trace')
+      .getByText(/SKILL_THREW: /)
+      .waitFor();
   });
 });
