@@ -5,6 +5,7 @@
 
 import { hash } from 'node:crypto';
 import {
+  type CallerContext,
   type CapabilityGrants,
   canonicalJson,
   type Failure,
@@ -62,6 +63,8 @@ export interface ExecutionRequest {
   readonly task?: string;
   /** The W3C Trace Context of the client that caused this work. */
   readonly callerTrace?: TraceHeaders | undefined;
+  /** What the actors that the skill calls get as their caller's context. */
+  readonly callerContext?: CallerContext | undefined;
   /** The generation of the node's policy when the call was dispatched. */
   readonly policyGeneration?: number;
   /** The run whose budget the call's host calls are charged to. Default: no budget applies. */
@@ -199,3 +202,10 @@ export const attemptMsOf = ({ isDirect, resources }: Invocation): number =>
 
 /** Returns the SHA-256 hash, in hex, of a value's canonical JSON. */
 export const hashOf = (value: unknown): string => hash('sha256', canonicalJson(value));
+
+/** Returns the field of a call for a caller's context. A call may go to a stranger's machine, so only one that needs it has it. */
+export const contextForSkill = (
+  { manifest }: SkillPackage,
+  callerContext: CallerContext | undefined,
+): { readonly callerContext?: CallerContext } =>
+  callerContext && manifest.capabilities?.actor ? { callerContext } : {};

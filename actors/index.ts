@@ -45,10 +45,18 @@ export {
   type DurableActorType,
   durableActorType,
   type KindOptions,
+  type StateAdopter,
+  stateAdoption,
   type TurnRunner,
 } from './durable/durable-actor-type.ts';
 export type { TurnDependencies } from './durable/execute-turn.ts';
-export { type ActorCode, convertState, describeActor, isTooLarge } from './durable/inspect-code.ts';
+export {
+  type ActorCode,
+  adoptState,
+  convertState,
+  describeActor,
+  isTooLarge,
+} from './durable/inspect-code.ts';
 export { inspectionOfDurableActor } from './durable/inspection.ts';
 export { turnMsOf } from './durable/pool-call.ts';
 export { checkReadOnly, isReadOnly, markedCause } from './durable/read-only-turn.ts';
@@ -62,10 +70,11 @@ export {
   splitActorKey,
   storedName,
 } from './durable/stored-address.ts';
-export { trustedTurns } from './durable/trusted-turn.ts';
+export { trustedAdopter, trustedTurns } from './durable/trusted-turn.ts';
 export type { KindDependencies, TurnServices } from './durable/turn-calls.ts';
 export { codeIdOf } from './durable/turn-input.ts';
 export {
+  actorName,
   checkMessages,
   checkMethod,
   failureOfStopped,
@@ -94,6 +103,7 @@ export { answerReads, type ReadableStorage } from './effects/storage-reads.ts';
 export {
   ATTEMPT_MS,
   attemptMsOf,
+  contextForSkill,
   type Execution,
   executionOf,
   failedExecution,

@@ -3,6 +3,7 @@
  * and the operator. The tightest limit always wins. The sandbox enforces the result.
  */
 import {
+  type CallerContext,
   type CapabilityGrants,
   failure,
   LIMITS,
@@ -54,6 +55,8 @@ export interface ContractTerms {
   readonly offers?: Offers | undefined;
   /** Set if the run is executed on behalf of a peer cluster. */
   readonly origin?: Origin;
+  /** What the run's caller has said about itself. The runs that it starts inherit it. */
+  readonly callerContext?: CallerContext | undefined;
 }
 
 /** The origin of a run that is executed on behalf of a peer cluster. */

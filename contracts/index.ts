@@ -12,6 +12,13 @@ export type {
   StorageRange,
   VirtualStorage,
 } from './actors/actor-data.ts';
+export type {
+  ActorRepair,
+  FailingWork,
+  FailingWorkId,
+  FailingWorkList,
+  RepairResult,
+} from './actors/actor-repair.ts';
 export { type Address, formatAddress, parseAddress } from './actors/address.ts';
 export type {
   ActorDeclaration,
@@ -137,10 +144,11 @@ export {
   type Usage,
   whyFailed,
 } from './errors/outcome.ts';
-export { stackOf } from './errors/stack-of.ts';
+export { sourcePositionOf, stackOf } from './errors/stack-of.ts';
 export { tenantOverload } from './errors/tenant-overload.ts';
 export { thrownText } from './errors/thrown-text.ts';
 export { encodeThrown, THROWN_LENGTH_MAX } from './errors/thrown-values.ts';
+export { stackIn, toolStackOf } from './errors/tool-stack.ts';
 export { thrownValueOf } from './errors/workflow-errors.ts';
 export {
   type CorrelationId,
@@ -252,6 +260,7 @@ export {
   WAIT_REASONS,
   type WaitReason,
 } from './runs/call-limits.ts';
+export { type CallerContext, claimedByTenant, contextForTool } from './runs/caller-context.ts';
 export {
   CALLER_ID_LABEL,
   CALLER_ID_LENGTH_MAX,
@@ -271,6 +280,20 @@ export type { GoalOptions, GoalOutcome, PlannedGoal, PlanningReport } from './ru
 export { checkIdempotencyKey, generatedKey, keyReused } from './runs/idempotency.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './runs/plan.ts';
 export { cursorAfter, parseCursor, type RunPosition } from './runs/run-cursor.ts';
+export {
+  FILTER_STATES,
+  type FilterState,
+  isJobFinished,
+  JOB_ACTIONS,
+  JOB_OUTCOMES,
+  JOB_RATE,
+  JOB_STATES,
+  type JobAction,
+  type JobReport,
+  type JobResult,
+  SKIP_REASONS,
+  STATES_OF_ACTION,
+} from './runs/run-jobs.ts';
 export type { StreamEvent, StreamSource } from './runs/run-stream.ts';
 export { isSameResult } from './runs/same-result.ts';
 export { shownItemOf } from './runs/stream-display.ts';
@@ -373,6 +396,14 @@ export {
   REMAINDER_KINDS,
 } from './tenants/erasure.ts';
 export {
+  type ActorFailingEvent,
+  FAILED_TENANT_LABEL,
+  FAILURE_EVENTS,
+  HANDLES_FAILURE_LABEL,
+  isFailureEvent,
+  type RunFailedEvent,
+} from './tenants/failure-events.ts';
+export {
   addMetered,
   METERS,
   type MeterBatch,
@@ -405,23 +436,30 @@ export { afterReasoning, codeBlocksIn, withoutCodeBlocks } from './text/model-re
 export { nearest } from './text/nearest.ts';
 export { escapeLoneSurrogates, printable } from './text/printable.ts';
 export { characterAt, pointerTo, positionAt } from './text/text-position.ts';
-export { activeTrace } from './tracing/active-trace.ts';
+export { activeTrace, keepingMark } from './tracing/active-trace.ts';
+export { handlesFailure, markedAsHandler } from './tracing/failure-mark.ts';
 export { type IdSource, idSourceOf } from './tracing/id-source.ts';
-export type { TraceContext } from './tracing/trace-context.ts';
+export type { TraceContext, TraceHeaders } from './tracing/trace-context.ts';
 export {
   causedBy,
   isSampledByCaller,
   isTraceHeaders,
   outgoingHeaders,
   readTraceHeaders,
-  type TraceHeaders,
   traceparentFields,
 } from './tracing/trace-headers.ts';
+export {
+  afterHop,
+  afterTrace,
+  callerOrLink,
+  endsTrace,
+  TRACE_HOPS_MAX,
+  withoutHops,
+} from './tracing/trace-hops.ts';
 export {
   inTraceOfCaller,
   isInTrace,
   logIdsOf,
-  TRACE_HOPS_MAX,
   type TracedWork,
   traceIdOf,
   traceKeyOf,

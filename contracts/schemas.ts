@@ -24,6 +24,7 @@ export { checkTerms, PriceSchema } from './config/terms-file.ts';
 export { ErrorSchema, OutcomeSchema, UsageSchema } from './errors/outcome-schema.ts';
 export { type MemoryVerb, memoryRequestProblem } from './interfaces/memory-requests.ts';
 export { BudgetSchema } from './runs/budget.ts';
+export { CallerContextSchema, CarriedContextSchema } from './runs/caller-context-schema.ts';
 export { CODE_WALL_MS, CodeBudgetSchema, CodeLimitsSchema } from './runs/code-limits.ts';
 export { PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './runs/plan.ts';
 export {

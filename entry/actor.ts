@@ -191,6 +191,8 @@ export interface ActorCallOptions {
   readonly idempotencyKey?: string;
   /** Runs from the call. The default of 10,000 does not count the time for which the call waits in a client. */
   readonly timeoutMs?: number;
+  /** Texts about the caller, for the tools of the runs that the call leads to. It needs an API key, and not a token. */
+  readonly context?: Readonly<Record<string, string>>;
 }
 
 /** The options of a subscription. */

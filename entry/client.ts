@@ -5,6 +5,7 @@
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import { actorClient } from '../api/client/actor-client.ts';
+import { type ActorRepairs, actorRepairs } from '../api/client/actor-repairs.ts';
 import {
   type ClientOptions,
   Connection,
@@ -19,6 +20,7 @@ import type {
   ActorPageView,
   ActorTypeView,
 } from '../api/http/actor-inspection.ts';
+import type { FailingWorkView } from '../api/http/actor-repairs.ts';
 import type { AlertView } from '../api/http/alerts.ts';
 import type { ReplicaView } from '../api/http/app-replicas.ts';
 import type { ApprovalOfCaller } from '../api/http/approvals.ts';
@@ -45,6 +47,8 @@ import type { SpanView, StretchView, TraceView } from '../api/http/traces.ts';
 import type { WebhookView } from '../api/http/triggers.ts';
 import type { TenantUsage } from '../api/http/usage.ts';
 import type { TracePartView, WholeTraceView } from '../api/http/whole-trace.ts';
+import type { FailingWorkId, RepairResult } from '../contracts/actors/actor-repair.ts';
+import type { FilterState, JobAction, JobReport, JobResult } from '../contracts/runs/run-jobs.ts';
 import type { StreamEvent } from '../contracts/runs/run-stream.ts';
 import { withoutAbandoned } from '../contracts/runs/stream-reading.ts';
 import type { DeploymentResult, DeploymentVersion } from '../contracts/tenants/deployment.ts';
@@ -55,6 +59,7 @@ import type { ActorClient, AnyDurableActor } from './actor.ts';
 export type {
   ActorDetailView,
   ActorPageView,
+  ActorRepairs,
   ActorTypeView,
   AlertView,
   ApprovalOfCaller,
@@ -68,12 +73,15 @@ export type {
   ExperimentSummaryView,
   ExperimentView,
   FailedTurnsView,
+  FailingWorkId,
+  FailingWorkView,
   ForecastView,
   ListedRunView,
   LogLineView,
   NodeDetailView,
   NodeView,
   PublishedEvent,
+  RepairResult,
   ReplicaView,
   RunRequest,
   RunStatisticsView,
@@ -109,6 +117,18 @@ export interface RunEventView {
 /** Selects runs. A run must match every field that is set. */
 export interface RunSearch {
   readonly state?: string | undefined;
+  /** Selects the runs in any of these states. `open` is any unfinished run, and `failed` excludes cancelled ones. */
+  readonly states?: readonly FilterState[] | undefined;
+  /** The deployment whose code the run executes, as `NAME@VERSION`. */
+  readonly version?: string | undefined;
+  /** Selects only these runs. */
+  readonly ids?: readonly string[] | undefined;
+  /** Selects runs that finished at or after this time. */
+  readonly endedSince?: string | undefined;
+  /** Selects runs that finished before this time. */
+  readonly endedUntil?: string | undefined;
+  /** Covers all tenants. It requires an admin key. */
+  readonly allTenants?: true | undefined;
   /** The name of a workflow, or `*part*` to match part of it. */
   readonly workflow?: string | undefined;
   /** An alias of `workflow`. */
@@ -131,6 +151,25 @@ export interface RunSearch {
   /** Excludes cancelled runs, whose state is `failed`. */
   readonly withoutCancelled?: true | undefined;
 }
+
+/** An action on all runs of a filter. */
+export interface JobRequest {
+  readonly action: JobAction;
+  readonly filter: RunSearch;
+  /** For `retry`: uses the current code. */
+  readonly newCode?: boolean | undefined;
+  /** For `signal`: what each run receives. */
+  readonly signal?: { readonly name: string; readonly value?: unknown } | undefined;
+  /** Lists the runs, and acts on none. */
+  readonly dryRun?: boolean | undefined;
+  /** The number of runs per second. Default 100. */
+  readonly perSecond?: number | undefined;
+  /** Ends the job once this many runs are `done`. */
+  readonly limit?: number | undefined;
+}
+
+/** A job whose filter has `allTenants` is found only with it. */
+export type JobScope = Pick<RunSearch, 'allTenants'>;
 
 /** An untrusted machine that executes calls for the cluster. Amounts are whole units, as decimal strings. */
 export interface WorkerView {
@@ -398,6 +437,39 @@ export class SkeinClient {
   }
 
   /**
+   * Starts a durable job that applies an action to all runs of a filter, once to each.
+   *
+   * @example
+   * const { id } = await skein.createJob({ action: 'retry', filter: { workflow: 'order' }, newCode: true });
+   */
+  createJob(request: JobRequest): Promise<JobReport> {
+    return this.#request('/v1/jobs', request);
+  }
+
+  /** Lists the unfinished jobs and the last 100 finished ones, newest first. */
+  async jobs(scope: JobScope = {}): Promise<readonly JobReport[]> {
+    return (await this.#request<{ jobs: readonly JobReport[] }>(`/v1/jobs?${queryOf(scope)}`)).jobs;
+  }
+
+  /** Returns the progress of a job. */
+  async job(id: string, scope: JobScope = {}): Promise<JobReport> {
+    return this.#request(`/v1/jobs/${encodeURIComponent(id)}?${queryOf(scope)}`);
+  }
+
+  /** Lists the runs of a job with their outcomes, oldest first. Pass `next` as `cursor` to get the next page. */
+  async jobRuns(
+    id: string,
+    page: JobScope & { readonly cursor?: string | undefined } = {},
+  ): Promise<{ readonly runs: readonly JobResult[]; readonly next: string | null }> {
+    return this.#request(`/v1/jobs/${encodeURIComponent(id)}/runs?${queryOf(page)}`);
+  }
+
+  /** Stops a job within about a second. What it has done is not undone. */
+  async cancelJob(id: string, scope: JobScope = {}): Promise<JobReport> {
+    return this.#request(`/v1/jobs/${encodeURIComponent(id)}/cancel?${queryOf(scope)}`, {});
+  }
+
+  /**
    * Lists the operator's schedules for the tenant and then up to `limit` of its own (default 100), each ordered
    * by name. With `after`, it lists the tenant's own that follow that name.
    */
@@ -438,11 +510,16 @@ export class SkeinClient {
   }
   /**
    * Retries a failed run from the point of failure, keeping the results of its finished steps.
-   * Requests with the same `idempotencyKey` retry the run once.
+   * Requests with the same `idempotencyKey` retry the run once. With `newCode`, the run continues with the
+   * current code of its workflow and skills, or rejects with WORKFLOW_DIVERGED if that does not replay its history.
    */
-  async retry(id: string, options: { readonly idempotencyKey?: string } = {}): Promise<RunView> {
-    refuseUnknown('retry', options, ['idempotencyKey']);
-    return this.#runAction(id, 'retry', {}, options.idempotencyKey);
+  async retry(
+    id: string,
+    options: { readonly idempotencyKey?: string; readonly newCode?: boolean } = {},
+  ): Promise<RunView> {
+    refuseUnknown('retry', options, ['idempotencyKey', 'newCode']);
+    const { idempotencyKey, newCode } = options;
+    return this.#runAction(id, 'retry', { newCode }, idempotencyKey);
   }
   /**
    * Starts a new run that reuses the results of a finished run up to the step `from`, by default
@@ -929,6 +1006,16 @@ export class SkeinClient {
   }
 
   /**
+   * Finds and repairs the tenant's stuck actors.
+   *
+   * @example
+   * await skein.actorRepairs.retry('cart', 'ada', { reminder: 'expire' });
+   */
+  get actorRepairs(): ActorRepairs {
+    return actorRepairs((path, body) => this.#request(path, body));
+  }
+
+  /**
    * Groups the failed turns of the tenant's actors by cause, on all nodes. `since` is an ISO 8601 time, by default a day ago.
    * `allTenants` needs an admin key.
    */
@@ -1036,3 +1123,5 @@ async function* eventsIn(response: Response | undefined): AsyncGenerator<RunEven
     if (!(thrown instanceof TypeError) && name !== 'AbortError') throw thrown;
   }
 }
+
+export type { FilterState, JobAction, JobReport, JobResult };

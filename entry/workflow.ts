@@ -85,6 +85,8 @@ export interface ToolContext {
   readonly tenant: string;
   /** The run's correlation ID, for logs. Skein always sets it. */
   readonly correlationId?: string;
+  /** The `context` of the start, event or actor call that has led to this call. No workflow or actor can change it. */
+  readonly callerContext?: Readonly<Record<string, string>>;
   /** Aborts when the call times out or is cancelled, or a long call is handed over. For an embedded tool, also when its run stops on this node. */
   readonly signal: AbortSignal;
   /**
@@ -113,8 +115,13 @@ export interface Tool<Input = never, Output = unknown> {
   readonly input?: StandardSchema<unknown, unknown>;
   /** Gives the result its type in the declarations for submitted code. The result is not validated. */
   readonly output?: StandardSchema<unknown, unknown>;
-  /** Lets the code that any tenant submits by HTTP or MCP call this tool. Default: false. */
+  /** Lets the code that any tenant submits by HTTP or MCP call this tool. Set `showError` too. Default: false. */
   readonly isPublic?: boolean;
+  /**
+   * What runs get of an error that the tool throws. `false` hides it. A function returns the message or the error
+   * to show instead, or nothing to hide it. `onError` always gets the whole error. Default: true, which shows all of it.
+   */
+  readonly showError?: boolean | ((error: unknown) => string | Error | false | undefined);
   /**
    * At most `limit` calls execute at once, across all runs and replicas. Further calls wait. With `key`,
    * the path of a field of the input such as `customer.id`, each value has a limit of its own.
@@ -143,7 +150,7 @@ type CallInput<Callee> =
     : never;
 type CallOutput<Callee> =
   FunctionOf<Callee> extends (...all: never[]) => infer Output ? Awaited<Output> : never;
-type ChildOptions = Pick<CallOptions, 'timeout' | 'signal'>;
+type ChildOptions = Pick<CallOptions, 'timeout' | 'signal'> & { readonly inheritLabels?: boolean };
 type Arguments<Input, Options> = [Input] extends [never]
   ? [input?: undefined, options?: Options]
   : undefined extends Input
@@ -254,13 +261,14 @@ export interface WorkflowContext<Calls = UntypedCalls>
   /**
    * Starts a child workflow, given its definition or its name, and resolves to its result. A detached
    * child outlives its parent, and the promise resolves as soon as it has started. Any other is cancelled
-   * by `signal`, or after `timeout`, when it fails with TOOL_TIMEOUT.
+   * by `signal`, or after `timeout`, when it fails with TOOL_TIMEOUT. With `inheritLabels`, the child and
+   * its descendants start with their parent's current labels.
    */
   readonly child: {
     <Input>(
       child: Workflow<Input, unknown> | string,
       input: Input,
-      options: { readonly detached: true },
+      options: { readonly detached: true; readonly inheritLabels?: boolean },
     ): Promise<{ readonly runId: string }>;
     <Input, Output = Untyped>(
       child: Workflow<Input, Output> | string,
@@ -490,3 +498,5 @@ export class CallError extends Error {
     );
   }
 }
+
+export type { ActorFailingEvent, RunFailedEvent } from '../contracts/tenants/failure-events.ts';

@@ -12,7 +12,7 @@ export const feature: FeatureModule = {
     const ask =
       membership &&
       peerAlerts({
-        askOthers: () => workOf(node).alertsOfOthers(),
+        askOthers: (isCached) => workOf(node).alertsOfOthers(isCached),
         observer: () => [clusterObserverOf(node.id, membership)].find((each) => each !== node.id),
         askObserver: shareClusterAlerts(node.system, () => alerts.ofCluster()),
         wallMs: () => clock.wallMs(),
@@ -35,8 +35,8 @@ export const feature: FeatureModule = {
         dataDir,
         backlogAgeMs,
       }),
-      fromOthers: async () =>
-        ask && membership.isConnected() ? ask() : { alerts: [], isComplete: !membership },
+      fromOthers: async (isCached) =>
+        ask && membership.isConnected() ? ask(isCached) : { alerts: [], isComplete: !membership },
     });
     // A node that is stopping would otherwise alert about its own shutdown.
     stopping.addEventListener('abort', () => alerts.close());

@@ -57,6 +57,8 @@ export type { RunCounter } from './engine/run-handles.ts';
 export { CodeTargetSchema, readRequest } from './engine/run-request.ts';
 export { readStartBy, refuseBeforeUpgrade } from './engine/start-deadline.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
+export { isConcurrencyRefusal } from './engine/tenant-quotas.ts';
+export { refuseUnlisted, refuseUnlistedSkills } from './engine/unlisted-skills.ts';
 export type { WorkCounter } from './engine/work-counter.ts';
 export { eraseRuns, type RunTarget } from './erasure/erase-runs.ts';
 export { type ErasedRun, RunEraser } from './erasure/run-eraser.ts';
@@ -85,10 +87,11 @@ export {
 export type { KeepSettings } from './history/retention.ts';
 export { periodsOf, Retention } from './history/retention.ts';
 export { RunIndex } from './history/run-index.ts';
-export type { CallRecord } from './history/run-record.ts';
+export type { CallRecord, RunRecord } from './history/run-record.ts';
 export { recordOf } from './history/run-record.ts';
 export type { BudgetReport, CurrentWaits, ReportOptions, RunReport } from './history/run-report.ts';
 export { reportRun } from './history/run-report.ts';
+export { type SelectedState, shownStateOf, withPlainStates } from './history/run-states.ts';
 export {
   BUCKETS_MAX,
   percentileOf,
@@ -125,6 +128,8 @@ export {
 } from './history/stored-traces.ts';
 export { ValueMover } from './history/value-mover.ts';
 export type { RecordedStep, RecordedWorkflow } from './history/workflow-recording.ts';
+export { type JobTotals, NO_TOTALS, resultOfAction, withResults } from './jobs/job-results.ts';
+export { type JobTarget, selectionFor, selectRuns } from './jobs/select-runs.ts';
 export { CallLimiter, type CallLimiterParts } from './limits/call-limiter.ts';
 export { PERMITS_KIND, PermitCounters } from './limits/counter-actor.ts';
 export { currentWaitsOf } from './limits/current-waits.ts';
@@ -157,6 +162,7 @@ export {
   type RunActionBody,
   type RunOperation,
 } from './requests/run-operations.ts';
+export { isDelay } from './requests/send-request.ts';
 export { followStream } from './streams/follow-stream.ts';
 export {
   type ReadStream,
@@ -174,6 +180,7 @@ export type { RepeatRule } from './triggers/delivery-log.ts';
 export {
   type AcceptedEvent,
   EVENTS_KIND,
+  type EventSeries,
   eventsActor,
   startSubscribers,
 } from './triggers/events-actor.ts';
@@ -190,7 +197,7 @@ export {
 } from './triggers/triggered-start.ts';
 export { CALLBACK_PATH } from './workflow/callbacks.ts';
 export { answerCallback, callbackAt } from './workflow/complete-callback.ts';
-export { BUSINESS_KEY_LABEL, FIRST_LABEL } from './workflow/definition.ts';
+export { BUSINESS_KEY_LABEL, FIRST_LABEL, PARENT_LABEL } from './workflow/definition.ts';
 export { DeployedTools } from './workflow/deployed-tools.ts';
 export { finalOutcome } from './workflow/follow-continuations.ts';
 export { type IntendedRun, refusesInput } from './workflow/input-check.ts';

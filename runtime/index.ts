@@ -74,6 +74,7 @@ export type {
 } from './features/hooks.ts';
 export { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts';
+export type { JobRequest, JobResults } from './jobs/run-jobs.ts';
 export type { ClusterNode, MemberAnswer, MissingAnswer } from './members/cluster-nodes.ts';
 export type { NamedMember } from './members/member-names.ts';
 export type { MemberOverview } from './members/member-requests.ts';

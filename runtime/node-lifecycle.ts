@@ -14,7 +14,9 @@ import type { NodeParts } from './node-parts.ts';
 import { sandboxStatuses } from './node-status.ts';
 import { timeTurns } from './observability/run-metrics.ts';
 import { startExport } from './observability/telemetry-export.ts';
+import { auditTo } from './policy/audit-operator.ts';
 import { ActorBrowser } from './queries/actor-browser.ts';
+import { ActorRepairs } from './services/actor-repairs.ts';
 import { NodeActors, termsOfActors } from './services/durable-actors.ts';
 import type { SkeinNode } from './skein-node.ts';
 
@@ -67,6 +69,7 @@ export class NodeLifecycle {
       await parts.base.opened.stores.rewrite?.(main.system.log);
     await parts.tenants.start();
     this.#enter(phase);
+    parts.triggers.failures.start();
     const hosted = await this.#hostActors(virtual.value);
     if (!hosted.ok) return hosted;
     phase('sandbox hosts');
@@ -90,6 +93,7 @@ export class NodeLifecycle {
       parts.hasResumedRuns = true;
       parts.cleanup.start();
       parts.erasures.start();
+      parts.jobs.start();
       void parts.health.watch();
       return parts.features.ready();
     });
@@ -186,6 +190,7 @@ export class NodeLifecycle {
       onTurn: opened.metrics && timeTurns(opened.metrics),
       members: parts.members,
       sendToRuns: parts.sendToRuns,
+      publishesFailures: () => parts.triggers.failures.isInUse,
       admitGrowth: (key, bytes) =>
         parts.storage.admitNow(splitActorKey(key).tenant, 'actors', bytes),
       snapshotBytes: ports.snapshotBytes,
@@ -251,6 +256,7 @@ export class NodeLifecycle {
       services: { ...effects.poolArgs, ...rules.poolArgs, kv },
       sharedKindsOf: parts.tenants.sharedKindsOf,
       refusalOf: (tenant) => effects.tenants.refusal(tenant),
+      format: () => opened.stores.activeFormat?.(),
       isAlone: parts.membership === undefined,
       halted: parts.services.halts.judge,
       terms: termsOfActors(effects.tenants, options, () => rules.hasFile),
@@ -266,6 +272,16 @@ export class NodeLifecycle {
       logFolder: options.dataDir === 'memory' ? undefined : join(options.dataDir, LOG_FOLDER),
       hiddenKinds: (tenant) => actors.hiddenKinds(tenant),
       turnsOf: (tenant) => actors.stored.versions.turns.of(tenant),
+    });
+    parts.actorRepairs = new ActorRepairs({
+      browser: parts.actorBrowser,
+      virtual: virtual.actors,
+      hostDeployed: () => actors.hostDeployed(),
+      isOperatorsKind: (kind) => actors.isOperatorsKind(kind),
+      isLockedKind: (tenant, kind) => parts.deployments.lookup.isLockedName(tenant, kind),
+      refusalOf: (tenant) => effects.tenants.refusal(tenant),
+      format: () => opened.stores.activeFormat?.(),
+      audit: auditTo(opened.stores.journal, main.system.log),
     });
     opened.skills.onTaken(() => actors.host());
     return this.#deferDuringLoss(() => actors.host());

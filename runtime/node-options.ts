@@ -223,6 +223,8 @@ export interface NodeOptions {
    * of a cluster needs the same ones.
    */
   readonly tools?: Tools;
+  /** @internal The most calls of `tools` that execute at once, which is the `concurrency` of `skein/app`. Default: no limit. */
+  readonly toolConcurrency?: number | undefined;
   /**
    * The YAML file of trusted signers, reloaded when it changes. Default: `trusted-signers.yaml` in
    * the data directory. Without the file, no signer is trusted.

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { type RunMessage, VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
 import type { MemberReport, NameRegistry } from '../cluster/index.ts';
-import { isInCluster } from '../cluster/index.ts';
+import { isFailureNotice, isInCluster } from '../cluster/index.ts';
 import {
   DATA_FORMAT,
   failure,
@@ -58,6 +58,8 @@ import { openErasures } from './erasure/open-erasures.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
 import { joinGuardReader } from './features/standalone-hooks.ts';
+import { openRunJobs } from './jobs/open-jobs.ts';
+import type { RunJobs } from './jobs/run-jobs.ts';
 import { type NodeEndpoints, publicUrlOf } from './node-endpoints.ts';
 import { NodeHealth } from './node-health.ts';
 import { poolCounts } from './observability/node-activity.ts';
@@ -70,6 +72,7 @@ import { delegationPolicy, isDecidedHere } from './policy/delegation-policy.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import { answerQuery } from './queries/answer-query.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
+import type { ActorRepairs } from './services/actor-repairs.ts';
 import { type NodeCallLimits, openCallLimits } from './services/call-limits.ts';
 import { type NodeActors, termsOfActors } from './services/durable-actors.ts';
 import { NodeFaults } from './services/fault-injection.ts';
@@ -130,6 +133,7 @@ export class NodeParts {
   readonly approvals: NodeApprovals;
   readonly retention: Retention;
   readonly erasures: NodeErasures;
+  readonly jobs: RunJobs;
   readonly storage: TenantStorage;
   readonly cleanup: NodeCleanup;
   readonly names: NameRegistry;
@@ -141,6 +145,7 @@ export class NodeParts {
   virtual: NodeVirtual | undefined;
   actors: NodeActors | undefined;
   actorBrowser: ActorBrowser | undefined;
+  actorRepairs: ActorRepairs | undefined;
   schedules: ScheduledRuns | undefined;
   hasResumedRuns = false;
   /** Aborted as soon as the node begins to stop. */
@@ -241,6 +246,7 @@ export class NodeParts {
       tenants: this.tenants,
       replicas: () => this.connected.versions(),
       deliveriesOf: (tenant) => this.triggers.events.waitingDeliveries(tenant),
+      subscribe: (tenant, code) => this.triggers.failures.subscribe(tenant, code),
       schedulesOf: (tenant) => this.triggers.schedules.starts(tenant),
       sandbox: () => this.workflows.sandbox,
       searchRuns: (filter) => node.query({ kind: 'runs', ...filter }),
@@ -282,7 +288,7 @@ export class NodeParts {
       deliveries: () => this.clusterRuns ?? this.#localControl,
       publicUrl: () => publicUrlOf(base.options, this.endpoints),
     };
-    this.triggers = openTriggers(this, node);
+    this.triggers = openTriggers(this, node, (filter) => node.query({ kind: 'runs', ...filter }));
     this.usage = openUsage(this);
     this.runs = this.#openRuns();
     this.#localControl = this.#openControl();
@@ -290,6 +296,7 @@ export class NodeParts {
       node.query({ kind: 'runs', ...filter }),
     );
     this.erasures = erasures;
+    this.jobs = openRunJobs(this, (query) => node.query(query));
     const whole = this.partitioned?.attach({
       eraser,
       dropErased: () => erasures.dropErased(),
@@ -327,6 +334,7 @@ export class NodeParts {
   /** Delivers a message for a run from the outbox of an actor. */
   readonly sendToRuns = async (message: unknown): Promise<Result<void>> => {
     if (!this.hasResumedRuns) return failure('OVERLOADED', { reason: 'the node is starting' });
+    if (isFailureNotice(message)) return this.triggers.failures.actorFailing(message);
     const { options, opened, main } = this.base;
     const { effects, rules } = this.services;
     return deliverFromActor(message as RunMessage, {
@@ -560,6 +568,7 @@ export class NodeParts {
       index: this.index,
       gate: this.admission,
       traces: this.traces,
+      onFailure: (record) => this.triggers.failures.runFailed(record),
       halted: this.#stopped,
       work: this.work.counter,
       counter: opened.metrics && countRuns(opened.metrics, ports.clock),
@@ -692,6 +701,7 @@ export class NodeParts {
           : (this.membership?.standingOf(node) ?? 'unreachable'),
       isOwn: (node) => operatorOf(node) === OWN_OPERATOR,
       rules: ruleSourcesOf(this.services, options.policy, () => this.#node.members),
+      onJobStored: () => this.jobs.lead(),
       onIsolated: () => void this.virtual?.actors.halt(ISOLATED_ERROR),
     });
     this.admission.onDrain(() => partitioned.handedOver());

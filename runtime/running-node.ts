@@ -50,8 +50,10 @@ import { observeWork } from './observability/work-metrics.ts';
 import type { OpenedNode } from './opened-node.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import { isClusterQuery, type Query, type QueryAnswers } from './queries/query.ts';
+import { refuseNewFilters } from './queries/run-queries.ts';
 import { starting } from './readiness.ts';
 import { acceptNewCode } from './run-aliases.ts';
+import type { ActorRepairs } from './services/actor-repairs.ts';
 import type { NodeActors } from './services/durable-actors.ts';
 import { GatewaySupport, tokenKeyFrom } from './services/gateway-support.ts';
 import { NodeCode } from './services/node-code.ts';
@@ -78,6 +80,7 @@ export class RunningNode implements SkeinNode {
   readonly faults: SkeinNode['faults'];
   readonly deployments: SkeinNode['deployments'];
   readonly erasures: SkeinNode['erasures'];
+  readonly jobs: SkeinNode['jobs'];
   readonly storage: SkeinNode['storage'];
   readonly tenants: SkeinNode['tenants'];
   readonly gateway: GatewaySupport;
@@ -156,6 +159,7 @@ export class RunningNode implements SkeinNode {
     });
     this.deployments = parts.deployments;
     this.erasures = parts.erasures;
+    this.jobs = parts.jobs;
     this.storage = parts.storage;
     this.tenants = parts.tenants;
     const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
@@ -171,7 +175,8 @@ export class RunningNode implements SkeinNode {
       target: {
         node: this,
         work: (request) => parts.work.answer(request),
-        alerts: async () => (parts.schedules ? parts.features.load('alerts').ofNode?.() : []),
+        alerts: async (isCached) =>
+          parts.schedules ? parts.features.load('alerts').ofNode?.(isCached) : [],
         uptimeMs: () => ports.clock.monotonicMs() - opened.startedMs,
         restarts: async () =>
           (await supervisorReportOf(main.system, main.supervisor))?.totalRestarts ?? 0,
@@ -256,6 +261,11 @@ export class RunningNode implements SkeinNode {
     return this.actorBrowser;
   }
 
+  get actorRepairs(): ActorRepairs {
+    invariant(this.#parts.actorRepairs, 'the node has started');
+    return this.#parts.actorRepairs;
+  }
+
   get actorBrowser(): ActorBrowser {
     invariant(this.#parts.actorBrowser, 'the node has started');
     return this.#parts.actorBrowser;
@@ -324,6 +334,9 @@ export class RunningNode implements SkeinNode {
     const unknown = unknownOption('query', QUERY_OPTIONS, query);
     if (unknown) return Promise.resolve(unknown);
     const { clusterRuns: runsOfAll, answer } = this.#parts;
+    const early =
+      runsOfAll && refuseNewFilters(query, this.#parts.base.opened.stores.activeFormat?.());
+    if (early) return Promise.resolve(early);
     const found = runsOfAll && isClusterQuery(query) ? runsOfAll.answer(query) : answer(query);
     return found as Promise<Result<QueryAnswers[Q['kind']]>>;
   };

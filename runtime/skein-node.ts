@@ -51,6 +51,7 @@ import type { BackedUp } from './features/feature-types.ts';
 import type { AccountsApi, AlertsApi, MemoriesApi, WorkersApi } from './features/hooks.ts';
 import type { NodeRoute } from './features/node-route.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
+import type { RunJobs } from './jobs/run-jobs.ts';
 import type { ClusterNodes } from './members/cluster-nodes.ts';
 import type { ClusterWork } from './observability/cluster-work.ts';
 import type { NodeActivity } from './observability/node-activity.ts';
@@ -60,6 +61,7 @@ import type { PolicyStatus } from './policy/node-policy.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
 import type { Readiness } from './readiness.ts';
+import type { ActorRepairs } from './services/actor-repairs.ts';
 import type { CodeOutcome, CodeTools, RunCodeOptions } from './services/code-options.ts';
 import type { NodeActors } from './services/durable-actors.ts';
 import type { NodeFaults } from './services/fault-injection.ts';
@@ -143,6 +145,8 @@ export interface SkeinNode {
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;
   /** @internal */
   readonly actorActivity?: Pick<ActorBrowser, 'active' | 'failures'>;
+  /** @internal */
+  readonly actorRepairs?: Pick<ActorRepairs, 'failing' | 'repair'>;
   /** @internal The events, schedules and webhooks of tenants. */
   readonly triggers: Pick<NodeTriggers, 'answer'>;
   /** @internal What tenants have used. */
@@ -157,6 +161,8 @@ export interface SkeinNode {
   readonly deployments: NodeDeployments;
   /** @internal Erases runs and tenants. */
   readonly erasures: NodeErasures;
+  /** @internal Applies an action to all runs of a filter. Skein always sets it. */
+  readonly jobs?: RunJobs;
   /** @internal Measures the data of tenants. */
   readonly storage: TenantStorage;
   /** @internal The tenants that are managed at run time. */

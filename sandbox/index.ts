@@ -154,7 +154,7 @@ export {
   readPolicyFile,
 } from './policy/read-policy-file.ts';
 export { storableAuditEvent } from './policy/storable-event.ts';
-export { printable } from './printable.ts';
+export { printable, printableLines } from './printable.ts';
 export { commandDigest } from './protocol/command-digest.ts';
 export { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
 export type {

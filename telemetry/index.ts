@@ -6,7 +6,7 @@ export { counterOf, gaugeOf, histogramOf } from './instruments.ts';
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { LOG_FOLDER, type LogCursor, linesAfter, removeLogsBefore } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';
-export { isVisibleTo, type LogFilter, pageOfLines, readLogs } from './log-search.ts';
+export { isFromCodeOf, isVisibleTo, type LogFilter, pageOfLines, readLogs } from './log-search.ts';
 export {
   OVERFLOW,
   observeTenantGauge,
@@ -29,7 +29,7 @@ export {
   OF_TURN,
   partKindOf,
 } from './span-attributes.ts';
-export { readSpanFiles, SPAN_FOLDER, spanFiles } from './span-files.ts';
+export { readSpanFiles, SPAN_FOLDER, spanFiles, TURNS_FOUND_MAX } from './span-files.ts';
 export type { SpanRecord } from './span-record.ts';
 export { SpanStore } from './span-store.ts';
 export { partsOfTrace, type TracePart } from './trace-parts.ts';

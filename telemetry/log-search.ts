@@ -14,6 +14,8 @@ export interface LogFilter {
   readonly node?: string;
   /** Leaves out the lines of other tenants. Lines without a tenant remain. */
   readonly tenant?: string;
+  /** Selects only the lines for which `isFromCodeOf` holds. */
+  readonly codeOf?: TenantCode;
   /** The minimum level. */
   readonly level?: LogLine['level'];
   readonly sinceMs?: number;
@@ -26,6 +28,12 @@ export interface LogFilter {
   readonly untilMs?: number;
   /** The maximum number of lines. Without `cursors`, the newest are returned. */
   readonly limit: number;
+}
+
+/** The code whose log lines a tenant may read: that of its runs, and of these actor types. */
+export interface TenantCode {
+  readonly tenant: string;
+  readonly actorKinds: readonly string[];
 }
 
 const LEVELS: readonly LogLine['level'][] = ['debug', 'info', 'warn', 'error'];
@@ -81,6 +89,13 @@ export function isVisibleTo(tenant: string, line: LogLine): boolean {
   return key === undefined || key.startsWith(encodeURIComponent(`${tenant}/`));
 }
 
+/** Returns whether a line comes from a tenant's code or is about that, unlike the node's own lines. */
+export function isFromCodeOf({ tenant, actorKinds }: TenantCode, line: LogLine): boolean {
+  if (line.skill === undefined || !('tenant' in line) || line.tenant !== tenant) return false;
+  const isOfRun = 'run' in line || ('task' in line && String(line.task).startsWith('run-'));
+  return isOfRun || actorKinds.includes(line.skill);
+}
+
 function matcherOf(filter: LogFilter): (line: LogLine) => boolean {
   const { skill, node, tenant, level = 'debug', untilMs = Number.POSITIVE_INFINITY } = filter;
   return (line) => {
@@ -93,6 +108,7 @@ function matcherOf(filter: LogFilter): (line: LogLine) => boolean {
       (skill === undefined ||
         line.skill === skill ||
         ('workflow' in line && line.workflow === skill)) &&
+      (filter.codeOf === undefined || isFromCodeOf(filter.codeOf, line)) &&
       (tenant === undefined || isVisibleTo(tenant, line))
     );
   };

@@ -45,6 +45,11 @@ export class TenantSeries<Labels extends TenantLabels, Value> {
     return this.#add(id, labels);
   }
 
+  /** Returns whether these labels have an entry of their own. */
+  has(labels: Labels): boolean {
+    return this.#entries.has(idOf(labels));
+  }
+
   entries(): MapIterator<{ readonly labels: Labels; readonly value: Value }> {
     return this.#entries.values();
   }

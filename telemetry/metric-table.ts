@@ -249,7 +249,7 @@ export const METRICS = {
   ),
   skein_virtual_refused_total: total('Messages that were refused with ACTOR_OVERLOADED.', 'kind'),
   skein_actor_turns_total: tenantTotal(
-    `Turns of each actor method or reminder, by cause (call, message or reminder) and ${BY_OUTCOME}.`,
+    `Turns of each actor method or reminder, by cause (call, message or reminder) and ${BY_OUTCOME}. The outcome refused counts the calls that got ACTOR_OVERLOADED in place of a turn.`,
     'kind',
     'method',
     'cause',

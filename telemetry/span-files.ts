@@ -11,7 +11,7 @@ import type { SpanRecord } from './span-record.ts';
 /** The folder in a node's data directory. */
 export const SPAN_FOLDER = join(LOG_FOLDER, 'spans');
 /** The most turns and requests that one search returns from a node. */
-const FOUND_MAX = 500;
+export const TURNS_FOUND_MAX = 500;
 
 /** Returns a function that stores a turn or a request with the spans below it. It never throws. */
 export function spanFiles(
@@ -43,7 +43,7 @@ export async function readSpanFiles(
   const lines = await readLogs(join(dataDir, SPAN_FOLDER), {
     of: [start],
     sinceMs,
-    limit: FOUND_MAX,
+    limit: TURNS_FOUND_MAX,
   });
   return lines
     .filter(({ correlationId = '' }) => correlationId === id || correlationId.startsWith(start))

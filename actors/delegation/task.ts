@@ -17,6 +17,7 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import {
+  CarriedContextSchema,
   DEFAULT_RESOURCES,
   ErrorSchema,
   GrantSchema,
@@ -147,6 +148,7 @@ const RequestSchema = Type.Object(
     timeLeftMs: Type.Optional(amount),
     task: Type.Optional(text(300)),
     callerTrace: Type.Optional(TraceHeadersSchema),
+    callerContext: Type.Optional(CarriedContextSchema),
     sortsKeys: Type.Optional(Type.Literal(true)),
     tape: Type.Optional(TapeSchema),
     resumes: Type.Optional(

@@ -2,6 +2,7 @@
 import Type from 'typebox';
 import { KEY_BYTES_MAX } from '../../cluster/index.ts';
 import {
+  type CallerContext,
   checkedJson,
   checker,
   checkIdempotencyKey,
@@ -15,7 +16,7 @@ import {
   type TenantId,
   type TraceHeaders,
 } from '../../contracts/index.ts';
-import { TraceHeadersSchema } from '../../contracts/schemas.ts';
+import { CarriedContextSchema, TraceHeadersSchema } from '../../contracts/schemas.ts';
 
 /** A message from a client to the virtual actor of a skill package. */
 export interface ActorMessage {
@@ -40,6 +41,8 @@ export interface ActorMessage {
   readonly idempotencyKey?: string;
   /** The W3C Trace Context of the caller, whose trace the turn continues. */
   readonly callerTrace?: TraceHeaders;
+  /** Texts about the caller, for the tools of the runs that the turn starts, also through other actors. */
+  readonly context?: CallerContext;
 }
 
 const check = checker(
@@ -52,6 +55,7 @@ const check = checker(
       tenant: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' })),
       idempotencyKey: Type.Optional(Type.String()),
       callerTrace: Type.Optional(TraceHeadersSchema),
+      context: Type.Optional(CarriedContextSchema),
       timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: 600_000 })),
     },
     { additionalProperties: false },
@@ -61,13 +65,14 @@ const check = checker(
 const ASK_MS = 10_000;
 
 export type ReadActorMessage = Required<
-  Omit<ActorMessage, 'payload' | 'idempotencyKey' | 'callerTrace'>
-> & {
-  readonly payload: Json | undefined;
-  readonly tenant: TenantId;
-  readonly idempotencyKey: string | undefined;
-  readonly callerTrace?: TraceHeaders;
-};
+  Omit<ActorMessage, 'payload' | 'idempotencyKey' | 'callerTrace' | 'context'>
+> &
+  Pick<ActorMessage, 'context'> & {
+    readonly payload: Json | undefined;
+    readonly tenant: TenantId;
+    readonly idempotencyKey: string | undefined;
+    readonly callerTrace?: TraceHeaders;
+  };
 
 /**
  * Validates a message and fills in its defaults. Fails with ARGUMENT_INVALID and the location of
@@ -81,7 +86,7 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
     return failure('ARGUMENT_INVALID', { argument: argument || 'message', ...checked.mismatch });
   }
   const { skill, key, type, payload, tenant, timeoutMs = ASK_MS } = checked.value;
-  const { idempotencyKey, callerTrace } = checked.value;
+  const { idempotencyKey, callerTrace, context } = checked.value;
   const invalidKey = checkIdempotencyKey(idempotencyKey);
   if (invalidKey) return invalidKey;
   // A lone surrogate would be replaced silently on its way to the sandbox.
@@ -102,5 +107,6 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
     timeoutMs,
     idempotencyKey,
     ...(callerTrace && { callerTrace }),
+    ...(context && { context }),
   });
 }

@@ -16,9 +16,12 @@ import {
   type VirtualContext,
 } from '../../cluster/index.ts';
 import {
+  type CallerContext,
   type Failure,
+  failure,
   formatDeployment,
   type Json,
+  LIMITS,
   type Result,
   SkeinException,
   success,
@@ -26,11 +29,12 @@ import {
   type TraceHeaders,
   type TurnCause,
 } from '../../contracts/index.ts';
+import { isTooLarge } from './inspect-code.ts';
 import { isReadOnly } from './read-only-turn.ts';
 import { runRequestsIn, sendRunRequests } from './run-messages.ts';
 import { type IsSharedKind, moduleKey, namesOfStored, storedName } from './stored-address.ts';
 import { codeIdOf } from './turn-input.ts';
-import { failureOfStopped, failureOfUnfit } from './turn-output.ts';
+import { actorName, failureOfStopped, failureOfUnfit } from './turn-output.ts';
 import type {
   Caller,
   DurableActorTurn,
@@ -46,6 +50,8 @@ export interface DurableActorMessage {
   readonly idempotencyKey?: string;
   /** Release 454d930a sends and reads the caller's trace only here. */
   readonly callerTrace?: TraceHeaders;
+  /** The context of the client whose call has led to this message. */
+  readonly context?: CallerContext;
   /** The address of the actor whose turn waits for the reply. Earlier releases do not send it. */
   readonly from?: string;
   /** Set if a run or an actor makes the call. Earlier releases do not send it. */
@@ -81,10 +87,38 @@ export type TurnRunner = (
   ctx: VirtualContext,
 ) => Promise<Result<EndedTurn>>;
 
+/** Returns the record that the serving code would store for a state, without changing what is stored. */
+export type StateAdopter = (
+  actor: Pick<DurableActorTurn, 'skill' | 'tenant' | 'key'>,
+  data: Json,
+) => Promise<Result<StoredActorState>>;
+
+/** Returns the `adoptState` of a kind. */
+export const stateAdoption =
+  (kind: string, adopt: StateAdopter): NonNullable<DurableActorType['adoptState']> =>
+  async (storedKey, data, before) => {
+    const names = namesOfStored(kind, storedKey);
+    if (isTooLarge(data)) {
+      const reason = `the state exceeds the limit of ${LIMITS.actorStateBytes} bytes`;
+      return failure('VIRTUAL_STATE_INVALID', { actor: actorName(names.skill, names.key), reason });
+    }
+    const record = await adopt(names, data);
+    // The record of an earlier release holds its receipts, which must outlive the state.
+    const hasReceipts = typeof before === 'object' && before !== null && 'receipts' in before;
+    return record.ok && hasReceipts
+      ? success({ ...record.value, receipts: before.receipts })
+      : record;
+  };
+
 /** How the actors of a kind are scheduled and placed. */
 export type KindOptions = Pick<
   DurableActorType,
-  'pipelined' | 'turnMs' | 'passivateAfterIdleMs' | 'requiredLabels' | 'mailboxCapacity'
+  | 'adoptState'
+  | 'pipelined'
+  | 'turnMs'
+  | 'passivateAfterIdleMs'
+  | 'requiredLabels'
+  | 'mailboxCapacity'
 >;
 
 /** Returns whether a kind is a plain virtual actor type, which has neither tenants nor an envelope. */
@@ -110,6 +144,7 @@ export function durableActorType(
     const { skill, tenant, key } = describeTurn(kind, cause, ctx);
     const queued = (max: number) => queuedTurns(ctx, max);
     const callerTrace = ctx.callerTrace ?? message?.callerTrace;
+    const context = message?.context;
     // Reminders and durable messages have no caller that could leave.
     const caller = message && ctx.messageId === undefined ? (message.caller ?? CLIENT) : undefined;
     const ended = await run(
@@ -123,6 +158,7 @@ export function durableActorType(
         task,
         trace,
         callerTrace,
+        context,
         committed,
         message,
         queued,
@@ -142,7 +178,7 @@ export function durableActorType(
     };
     if (!ended.ok) return fail(ended);
     const stopped =
-      failureOfUnfit(address, ended.value.code.manifest, ended.value, cause) ??
+      failureOfUnfit(key, ended.value.code.manifest, ended.value, cause) ??
       failureOfStopped(skill, ended.value, cause);
     if (stopped) return fail(stopped);
     const requests = runRequestsIn(ended.value);
@@ -156,8 +192,8 @@ export function durableActorType(
     if (keyed) addReceipt(keyed, reply ?? null, ctx);
     if (state.isErased) ctx.cancelReminder(EXPIRY);
     delete state.isErased;
-    apply(ended.value, tenant, ctx, isPlainKind, isSharedKind);
-    sendRunRequests(requests.value, ended.value.code, { tenant, callerTrace }, ctx);
+    apply(ended.value, { tenant, context }, ctx, isPlainKind, isSharedKind);
+    sendRunRequests(requests.value, ended.value.code, { tenant, callerTrace, context }, ctx);
     state.data = ended.value.state as Json;
     state.version = version;
     if (stateVersion === undefined) delete state.stateVersion;
@@ -227,14 +263,17 @@ function describeTurn(
  */
 function apply(
   output: EndedTurn,
-  tenant: TenantId,
+  { tenant, context }: { readonly tenant: TenantId; readonly context: CallerContext | undefined },
   ctx: VirtualContext,
   isPlainKind: IsPlainKind,
   isSharedKind?: IsSharedKind,
 ): void {
   const { reminders, writes = [], events = [], messages = [], passivate } = output;
   const { deployment } = output.code;
-  const sender = deployment && { caller: { kind: 'code', version: formatDeployment(deployment) } };
+  const sender = {
+    ...(deployment && { caller: { kind: 'code', version: formatDeployment(deployment) } }),
+    ...(context && { context }),
+  };
   // Deletions come first, so that a turn can replace entries in a storage that is full.
   for (const { key, value } of writes) if (value === undefined) ctx.storage?.delete(key);
   for (const { key, value } of writes) if (value !== undefined) ctx.storage?.put(key, value);

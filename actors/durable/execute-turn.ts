@@ -10,6 +10,7 @@ import {
   type TurnInput,
 } from '../../contracts/index.ts';
 import { CALL_DEADLINE_PASSED, resultOfBatchedTurn } from '../../sandbox/index.ts';
+import { contextForSkill } from '../execution.ts';
 import { contractOf } from '../resource-contract.ts';
 import { awaitHost, notProcessed, waitLimitOf } from './host-wait.ts';
 import {
@@ -44,7 +45,7 @@ export async function runTurn(
   state: Readonly<StoredActorState>,
   deps: TurnDependencies,
 ): Promise<Result<EndedTurn>> {
-  const { address: actor, cause } = turn;
+  const { cause } = turn;
   const found = deps.find(turn.skill, turn);
   if (!found.ok) return found;
   const { manifest } = found.value;
@@ -53,7 +54,7 @@ export async function runTurn(
     const reason = `${turn.skill}@${version} exports no actor`;
     return failure('SKILL_REFUSED', { skill: turn.skill, reason });
   }
-  const unhandled = cause.kind === 'message' && checkMethod(manifest, actor, cause.type);
+  const unhandled = cause.kind === 'message' && checkMethod(manifest, turn.key, cause.type);
   if (unhandled) return unhandled;
   const input: TurnInput = {
     ...turnInputOf(found.value, turn, state),
@@ -113,6 +114,7 @@ async function runAlone(
     startByMs,
     isBackground: cause.kind === 'reminder',
     ...(callerTrace && { callerTrace }),
+    ...contextForSkill(skill, turn.context),
     input: input as unknown as Json,
     entry: { kind: 'actor', ...(cause.kind === 'message' ? { message: cause.type } : {}) },
     ...(storage && { storage }),

@@ -6,6 +6,7 @@ import {
   type InspectionCause,
   type Json,
   LIMITS,
+  type Mismatch,
   type Result,
   type SkillPackage,
   success,
@@ -16,7 +17,7 @@ import { ReportedShapeSchema } from '../../contracts/schemas.ts';
 import { contractOf } from '../resource-contract.ts';
 import { askMsOf, callPool, type TurnDependencies } from './pool-call.ts';
 import { codeIdOf } from './turn-input.ts';
-import { readTurnOutput } from './turn-output.ts';
+import { actorName, readTurnOutput } from './turn-output.ts';
 import type { StoredActorState } from './turn-request.ts';
 
 /** The code of one version of an actor, as a tenant executes it. */
@@ -71,6 +72,40 @@ export async function convertState(
   }
   const known = fields && { $fields: { code: '', known: fields } };
   return success({ ...state, data, stateVersion: to, ...known });
+}
+
+/** Returns the record that a turn of this code would store for a state. Fails with VIRTUAL_STATE_INVALID, or with the errors of a skill call. */
+export async function adoptState(
+  code: ActorCode,
+  key: string,
+  data: Json,
+  deps: TurnDependencies,
+): Promise<Result<StoredActorState>> {
+  const { name, version } = code.skill.manifest;
+  const output = await inspect(code, { kind: 'adopt' }, key, { data, version }, deps);
+  return adoptedRecord(actorName(name, key), output, version, codeIdOf(code.skill));
+}
+
+/** Returns the record for the output of an adoption. */
+export function adoptedRecord(
+  actor: string,
+  output: Result<TurnOutput>,
+  version: string,
+  codeId: string,
+): Result<StoredActorState> {
+  if (!output.ok) {
+    if (output.error.code !== 'SKILL_OUTPUT_INVALID') return output;
+    const { pointer, found, expected } = output.error.details as Mismatch;
+    const reason = `${pointer}: found ${found}, expected ${expected}`;
+    return failure('VIRTUAL_STATE_INVALID', { actor, reason });
+  }
+  const { state, stateVersion, fields = [] } = output.value;
+  return success({
+    data: state as Json,
+    version,
+    ...(stateVersion !== undefined && { stateVersion }),
+    $fields: { code: codeId, known: fields },
+  });
 }
 
 /** Whether the record of an actor could not hold this data. */

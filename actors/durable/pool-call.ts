@@ -32,7 +32,13 @@ export interface TurnDependencies {
 export interface PoolCall
   extends Pick<
     Invocation,
-    'startByMs' | 'entry' | 'storage' | 'callerTrace' | 'isBackground' | 'stopsAtLimit'
+    | 'startByMs'
+    | 'entry'
+    | 'storage'
+    | 'callerTrace'
+    | 'callerContext'
+    | 'isBackground'
+    | 'stopsAtLimit'
   > {
   readonly skill: SkillPackage;
   readonly tenant: TenantId;

@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import { RUNS_KIND, type VirtualContext } from '../../cluster/index.ts';
 import {
+  type CallerContext,
   causedBy,
   type Failure,
   newCorrelationId,
@@ -23,6 +24,8 @@ export interface RunMessage {
   /** Set for a start by a deployed actor, whose run gets no more than that actor's grants. */
   readonly deployment?: SkillPackage['deployment'];
   readonly callerTrace?: TraceHeaders | undefined;
+  /** The context of the turn's caller, which a new run inherits. */
+  readonly context?: CallerContext | undefined;
 }
 
 const TASK_BYTES = 16;
@@ -60,7 +63,7 @@ function addressOf(request: RunsRequest): readonly unknown[] {
 export function sendRunRequests(
   requests: readonly RunsRequest[],
   code: SkillPackage,
-  { tenant, callerTrace }: Pick<DurableActorTurn, 'tenant' | 'callerTrace'>,
+  { tenant, callerTrace, context }: Pick<DurableActorTurn, 'tenant' | 'callerTrace' | 'context'>,
   { address, trace, random, send }: VirtualContext,
 ): void {
   for (const request of requests) {
@@ -77,6 +80,7 @@ export function sendRunRequests(
       request,
       sender,
       callerTrace: trace ? causedBy(trace, callerTrace) : callerTrace,
+      ...(request.action === 'start' && context && { context }),
       ...(request.action === 'start' &&
         code.deployment && { deployment: { ...code.deployment, workflows: [] } }),
     } satisfies RunMessage);

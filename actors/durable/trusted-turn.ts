@@ -28,13 +28,13 @@ import {
   thrownDetails,
 } from '../../sandbox/index.ts';
 import { answerReads, readableIn } from '../effects/storage-reads.ts';
-import type { TurnRunner } from './durable-actor-type.ts';
-import { SAMPLE_KEY } from './inspect-code.ts';
+import type { StateAdopter, TurnRunner } from './durable-actor-type.ts';
+import { adoptedRecord, SAMPLE_KEY } from './inspect-code.ts';
 import { checkReadOnly } from './read-only-turn.ts';
 import { refuseUnknownWorkflows } from './run-messages.ts';
 import { type KindDependencies, TurnCalls } from './turn-calls.ts';
 import { turnInputOf } from './turn-input.ts';
-import { checkMessages, checkMethod, readTurnOutput } from './turn-output.ts';
+import { actorName, checkMessages, checkMethod, readTurnOutput } from './turn-output.ts';
 
 /** Returns the function that executes the turns of a definition. `skill` carries its manifest. */
 export function trustedTurns(
@@ -48,10 +48,10 @@ export function trustedTurns(
   let codeId: string | undefined;
   return async (turn, state, ctx) => {
     codeId ??= await fieldsHashOf(handle);
-    const { address: actor, cause, tenant } = turn;
+    const { cause, tenant } = turn;
     const error = deps.halted?.({ skill: name, tenant });
     if (error) return { ok: false, error };
-    const unhandled = cause.kind === 'message' && checkMethod(manifest, actor, cause.type);
+    const unhandled = cause.kind === 'message' && checkMethod(manifest, turn.key, cause.type);
     if (unhandled) return unhandled;
     const input: TurnInput = {
       ...turnInputOf(skill, turn, state, codeId),
@@ -93,6 +93,19 @@ export function trustedTurns(
       checkMessages(manifest, output.value) ??
       refuseUnknownWorkflows(output.value, deps.find);
     return refused ?? success({ ...output.value, version, code: skill, codeId });
+  };
+}
+
+/** Returns the function that makes a given state that of a definition. */
+export function trustedAdopter(definition: object, { manifest }: SkillPackage): StateAdopter {
+  const { name, version } = manifest;
+  return async ({ key }, state) => {
+    const handle = compileActorTurn()(definition) as ActorTurnHandler;
+    const returned = await handle({ key, state, cause: { kind: 'adopt' } }, {}, async () => []);
+    const copied = plainCopy(returned);
+    const read = readTurnOutput(name, copied.ok ? copied.value : returned);
+    const output = (read.ok && refuseUnportable(name, read.value)) || read;
+    return adoptedRecord(actorName(name, key), output, version, await fieldsHashOf(handle));
   };
 }
 

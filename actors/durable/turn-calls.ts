@@ -109,7 +109,7 @@ export class TurnCalls {
 
   #effects(secret: HostEffects['secret'], wallMs: number): HostEffects {
     const { system, services } = this.#deps;
-    const { tenant, task, trace, address } = this.#turn;
+    const { tenant, task, trace, address, context } = this.#turn;
     if (!services?.effects) return {};
     const send: Detached = {
       trace,
@@ -118,7 +118,7 @@ export class TurnCalls {
     };
     const [client, hosts] = [httpClientOf(system), services.limitedHosts];
     return {
-      ...remoteServices(services.effects, send, { from: address }),
+      ...remoteServices(services.effects, send, { from: address, context }),
       http: hosts
         ? withHostLimits(client, {
             hosts,

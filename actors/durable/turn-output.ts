@@ -15,6 +15,9 @@ import { printable } from '../../sandbox/index.ts';
 
 const checkShape = checker(TurnOutputSchema);
 
+/** Names an actor as its callers do. Its address can have an internal type and its tenant. */
+export const actorName = (kind: string, key: string): string => `${kind}/${printable(key, 200)}`;
+
 /** Checks the shape of what a turn has returned. Fails with SKILL_OUTPUT_INVALID. */
 export function readTurnOutput(skill: string, returned: unknown): Result<TurnOutput> {
   const output = checkShape(returned);
@@ -26,15 +29,16 @@ export function readTurnOutput(skill: string, returned: unknown): Result<TurnOut
  * state. Other code may be able to, so the work waits.
  */
 export function failureOfUnfit(
-  actor: string,
+  key: string,
   { name, version }: SkillManifest,
   { stopped }: TurnOutput,
   cause: TurnCause,
 ): Failure | undefined {
-  const behaviour = `${name}@${version}`;
-  if (stopped?.hasNoHandler && cause.kind === 'reminder')
+  if (!stopped) return undefined;
+  const [actor, behaviour] = [actorName(name, key), `${name}@${version}`];
+  if (stopped.hasNoHandler && cause.kind === 'reminder')
     return failure('MESSAGE_UNHANDLED', { actor, type: `reminder ${cause.name}`, behaviour });
-  if (!stopped?.isStateTooNew) return undefined;
+  if (!stopped.isStateTooNew) return undefined;
   const reason = `it was written by a later version of ${name} than the one that this node runs, and no stored version can read it`;
   return awaitingCode(failure('VIRTUAL_STATE_INVALID', { actor, reason }).error);
 }
@@ -62,14 +66,16 @@ export function failureOfStopped(
 /** Returns MESSAGE_UNHANDLED if the actor of a manifest has no such method. */
 export function checkMethod(
   { name, version, actor: declared }: SkillManifest,
-  actor: string,
+  key: string,
   type: string,
 ): Failure | undefined {
   const { messages = {} } = declared ?? {};
   if (Object.hasOwn(messages, type)) return undefined;
   const near = nearest(type, Object.keys(messages));
-  const behaviour = `${name}@${version}`;
-  return failure('MESSAGE_UNHANDLED', { actor, type, behaviour, ...(near && { nearest: near }) });
+  const [actor, behaviour] = [actorName(name, key), `${name}@${version}`];
+  const details = { actor, type, behaviour, ...(near && { nearest: near }) };
+  const message = `actor ${actor} has no method ${printable(type, 200)} in version ${version}${near ? `; did you mean ${near}?` : ''}`;
+  return { ok: false, error: { ...failure('MESSAGE_UNHANDLED', details).error, message } };
 }
 
 /** Skein's own actor types. `defineDurableActor` reserves the same names. */
@@ -88,6 +94,6 @@ export function checkMessages(
   if (internal) return failure('SKILL_NOT_FOUND', { skill: internal.kind, isActor: true });
   return messages
     .filter(({ kind }) => kind === manifest.name)
-    .map(({ kind, key, type }) => checkMethod(manifest, `${kind} ${printable(key, 200)}`, type))
+    .map(({ key, type }) => checkMethod(manifest, key, type))
     .find((refused) => refused !== undefined);
 }

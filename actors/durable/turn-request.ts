@@ -1,6 +1,7 @@
 /** What the node asks the sandbox to do in one turn of a package's actor. */
 import type { MessageReceipt } from '../../cluster/index.ts';
 import type {
+  CallerContext,
   Json,
   SkillPackage,
   TenantId,
@@ -60,6 +61,8 @@ export interface DurableActorTurn {
   readonly trace: TraceContext | undefined;
   /** The W3C Trace Context of the client that caused this work. */
   readonly callerTrace?: TraceHeaders | undefined;
+  /** The context of the client whose call has led to this turn. A reminder has none. */
+  readonly context?: CallerContext | undefined;
   /** Resolves when the state that the turn starts from is durable. */
   readonly committed?: (() => Promise<void>) | undefined;
   /** The `NAME@VERSION` of the deployed code that has made the call or sent the durable message. */

@@ -5,6 +5,7 @@
  * that call it.
  */
 import {
+  type CallerContext,
   type CallOutcome,
   type DeploymentVersion,
   failure,
@@ -218,17 +219,22 @@ export function remoteServices(
     from,
     output,
     deployment,
+    context,
   }: {
     readonly from?: string | undefined;
     readonly output?: OutputSender | undefined;
     readonly deployment?: DeploymentVersion | undefined;
+    readonly context?: CallerContext | undefined;
   } = {},
 ): Required<Pick<HostEffects, 'notify' | 'llm' | 'actor' | 'memory'>> {
   const effects = ref as RefOf<typeof effectsActor>;
   const answered = (answer: AskResult<Result<Json>>): Result<Json> =>
     answer.kind === 'answered' ? answer.value : { ok: false, error: answer.error };
   const within = (timeoutMs: number) => ({ timeoutMs: timeoutMs + GRACE_MS });
-  const sender = deployment && { version: formatDeployment(deployment) };
+  const sender = {
+    ...(deployment && { version: formatDeployment(deployment) }),
+    ...(context && { context }),
+  };
   return {
     notify: {
       send: async (note) =>

@@ -299,7 +299,12 @@ function effectsOf(
   // The task of an actor turn is the actor's address followed by a suffix that starts with # or @.
   const from = request.entry?.kind === 'actor' ? request.task?.split(/[#@]/, 1)[0] : undefined;
   return {
-    ...remoteServices(effects, send, { from, output, deployment: state.skill.deployment }),
+    ...remoteServices(effects, send, {
+      from,
+      output,
+      deployment: state.skill.deployment,
+      context: request.callerContext,
+    }),
     ...files,
   };
 }

@@ -7,12 +7,17 @@ import {
   type CapabilityGrants,
   type CorrelationId,
   causedBy,
+  contextForTool,
+  DEFAULT_TENANT,
   decodeValue,
   encodeToolResult,
   failure,
   type Json,
+  keepingMark,
   type Log,
+  outgoingHeaders,
   type Result,
+  stackIn,
   success,
   type TenantId,
   type TraceContext,
@@ -35,6 +40,7 @@ import {
 import type { ActorMessage } from '../durable/actor-message.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
 import { CallerContexts } from './caller-contexts.ts';
+import { shownError } from './shown-error.ts';
 import { attemptTool } from './tool-attempt.ts';
 import { validateInput } from './tool-input.ts';
 import { CANCELLED, factsOfCall, isCancellation, type LocalCall, threw } from './tool-messages.ts';
@@ -133,10 +139,12 @@ export class LocalCalls {
     version?: string,
   ): Promise<Result<Json>> {
     const { key, method: type, input: payload } = Object(given) as ActorCallInput;
-    const { tenant, timeoutMs, trace, callerTrace, grants } = call;
+    const { tenant, timeoutMs, trace, callerTrace, callerContext: context, grants } = call;
     const message = { skill: kind, key, type, payload, tenant, timeoutMs, idempotencyKey };
-    const traced = trace && { callerTrace: causedBy(trace, callerTrace) };
-    const ask = () => this.#parts.askActor({ ...message, ...traced }, trace, version);
+    const cause = trace ? causedBy(trace, callerTrace) : callerTrace;
+    const traced = cause && { callerTrace: cause };
+    const ask = () =>
+      this.#parts.askActor({ ...message, ...traced, ...(context && { context }) }, trace, version);
     const request = requestOf(
       'actor.ask',
       [kind, key ?? null, type ?? null, payload ?? null],
@@ -209,29 +217,37 @@ async function invoke(
   call: LocalCall,
   { log, output: { emit, heartbeat } }: { readonly log: Log; readonly output: ToolOutput },
 ): Promise<Result<Json>> {
-  const { attempt, runId, tenant, abort, correlationId, caller } = call;
+  const { attempt, runId, tenant, abort, correlationId, trace, callerTrace } = call;
   const ctx = {
     ...factsOfCall(call),
+    ...contextForTool(call.callerContext, tenant === DEFAULT_TENANT),
     signal: signalInThisContext(abort.signal),
     progress: decodeValue(call.progress),
     emit,
     heartbeat,
   };
   const origin = { run: runId, correlationId, tenant, tool: name };
+  // The tools of the embedding program belong to the default tenant.
+  const failureOf = (thrown: unknown) => {
+    const shown = shownError(tool, thrown);
+    return threw(name, shown, call, { owner: DEFAULT_TENANT, stack: stackIn(shown) });
+  };
+  const caller = trace && callerTrace && outgoingHeaders(causedBy(trace, callerTrace));
+  const run = () => keepingMark(caller, () => tool.run(input as never, ctx));
   let output: unknown;
   try {
-    output = await contained(strayLog(log, origin), () => tool.run(input as never, ctx));
+    output = await contained(strayLog(log, origin), run);
   } catch (thrown) {
     if (isCancellation(thrown, call)) return CANCELLED;
-    // The stack has this program's paths, so only its own log gets it, and the run does not.
+    // The whole stack has this program's paths, so only its own log gets it.
     const { stack } = diagnostics.describe(thrown);
     log.warn('a tool threw', { ...origin, attempt, stack });
-    return threw(name, thrown, caller);
+    return failureOf(thrown);
   }
   try {
     return success(encodeToolResult(output));
   } catch (thrown) {
-    if (!(thrown instanceof UnsupportedValueError)) return threw(name, thrown, caller);
+    if (!(thrown instanceof UnsupportedValueError)) return failureOf(thrown);
     const { pointer, found } = thrown;
     return failure('VALUE_UNSUPPORTED', { of: `the result of ${name}`, pointer, found });
   }

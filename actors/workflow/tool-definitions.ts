@@ -13,13 +13,15 @@ export const isToolName = (name: string): boolean => TOOL_NAME.test(name);
 /** Tools in their long form, by name. */
 export type ToolSet = ReadonlyMap<string, Tool>;
 
-const FIELDS = Object.keys({
+/** The fields of a tool. */
+export const TOOL_FIELDS = Object.keys({
   run: true,
   effects: true,
   description: true,
   input: true,
   output: true,
   isPublic: true,
+  showError: true,
   concurrency: true,
   rateLimit: true,
 } satisfies Record<keyof Tool, true>);
@@ -92,16 +94,22 @@ function flawOfTool(name: string, tool: Tool): Flaw | undefined {
   ] as const)
     if (tool[field] !== undefined && typeof tool[field] !== type)
       return { field, found: typeof tool[field], expected: `a ${type}` };
+  if (!['undefined', 'boolean', 'function'].includes(typeof tool.showError))
+    return {
+      field: 'showError',
+      found: typeof tool.showError,
+      expected: 'a boolean or a function',
+    };
   return (
     flawOfLimits(tool) ?? flawOfSchema('input', tool.input) ?? flawOfSchema('output', tool.output)
   );
 }
 
 function unknownFieldOf(tool: Tool): Flaw | undefined {
-  const field = Object.keys(tool).find((each) => !FIELDS.includes(each));
+  const field = Object.keys(tool).find((each) => !TOOL_FIELDS.includes(each));
   if (field === undefined) return undefined;
-  const near = FOREIGN_FIELDS.get(field) ?? nearest(field, FIELDS);
-  const expected = near ? `\`${near}\`` : `one of ${FIELDS.join(', ')}`;
+  const near = FOREIGN_FIELDS.get(field) ?? nearest(field, TOOL_FIELDS);
+  const expected = near ? `\`${near}\`` : `one of ${TOOL_FIELDS.join(', ')}`;
   return { field, found: 'a field that a tool does not have', expected };
 }
 

@@ -1,5 +1,6 @@
 /** Applies the input schema of a tool. `skein/app` loads this module, so it must stay light. */
 import type { Tool } from '../../entry/workflow.ts';
+import { shownError } from './shown-error.ts';
 
 type Validation =
   | { readonly value: unknown }
@@ -34,7 +35,8 @@ export async function validateInput(tool: Tool, input: unknown): Promise<Validat
       .join('');
     return { invalidInput: { pointer, found: 'an invalid value', expected } };
   } catch (thrown) {
-    const found = `a value for which the schema threw ${thrown instanceof Error ? thrown.message : `a ${typeof thrown}`}`;
+    const shown = shownError(tool, thrown);
+    const found = `a value for which the schema threw ${shown instanceof Error ? shown.message : `a ${typeof shown}`}`;
     return { invalidInput: { pointer: '', found, expected: 'a valid value' } };
   }
 }

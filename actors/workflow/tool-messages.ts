@@ -1,5 +1,6 @@
 /** What a tool is told about a call, and what its answer means for the run. It is the same for embedded and connected tools. */
 import {
+  type CallerContext,
   type CapabilityGrants,
   type CorrelationId,
   causedBy,
@@ -21,9 +22,10 @@ import {
   type ToolRequest,
   type TraceContext,
   type TraceHeaders,
+  toolStackOf,
   VALUE_TAG,
 } from '../../contracts/index.ts';
-import { diagnostics, thrownDetails } from '../../sandbox/index.ts';
+import { diagnostics, printable, printableLines, thrownDetails } from '../../sandbox/index.ts';
 
 /** Takes what a tool reports while it executes. */
 export interface ToolSink {
@@ -42,6 +44,7 @@ export interface LocalCall {
   readonly correlationId: CorrelationId;
   readonly trace: TraceContext | undefined;
   readonly callerTrace?: TraceHeaders | undefined;
+  readonly callerContext?: CallerContext | undefined;
   /** Identifies the call across its attempts. */
   readonly task: string;
   readonly attempt: number;
@@ -92,12 +95,18 @@ export const toolRequestOf = (
   tool,
   ...(input !== undefined && { input }),
   ...factsOfCall(call),
+  ...(call.callerContext && { callerContext: call.callerContext }),
   ...(call.progress !== undefined && { progress: call.progress }),
   ...(call.trace && outgoingHeaders(causedBy(call.trace, call.callerTrace))),
 });
 
-/** Returns the result of a call that a replica has answered. */
-export function resultOfToolReply(tool: string, reply: ToolReply, call: LocalCall): Result<Json> {
+/** Returns the result of a call that a replica has answered. `owner` is the tenant of the replica, if it is known. */
+export function resultOfToolReply(
+  tool: string,
+  reply: ToolReply,
+  call: LocalCall,
+  owner?: string,
+): Result<Json> {
   if ('output' in reply) return success(reply.output);
   if ('interrupted' in reply) return handedOver('replica');
   if ('invalidInput' in reply) return failure('INPUT_INVALID', { of: tool, ...reply.invalidInput });
@@ -106,12 +115,16 @@ export function resultOfToolReply(tool: string, reply: ToolReply, call: LocalCal
       of: `the result of ${tool}`,
       ...reply.unsupportedOutput,
     });
-  const thrown = decodeValue(
+  const encoded =
     'thrown' in reply
       ? reply.thrown
-      : { [VALUE_TAG]: 'Error', value: { name: 'Error', ...reply.error } },
-  );
-  return isCancellation(thrown, call) ? CANCELLED : threw(tool, thrown, call.caller);
+      : { [VALUE_TAG]: 'Error', value: { name: 'Error', ...reply.error } };
+  const thrown = decodeValue(encoded);
+  if (isCancellation(thrown, call)) return CANCELLED;
+  // A decoded error without a stack of its own has that of the decoder.
+  const stack = diagnostics.read(diagnostics.read(encoded, 'value'), 'stack');
+  const isSent = thrown instanceof Error && typeof stack === 'string';
+  return threw(tool, thrown, call, { owner, stack: isSent ? stack : undefined });
 }
 
 /** Returns whether a tool has thrown because its signal was aborted. */
@@ -126,9 +139,33 @@ function asLogged(thrown: unknown): Error {
   return Object.assign(new Error(message), own);
 }
 
+/** Where a tool has thrown, and the tenant whose code the tool is. */
+interface ThrowSite {
+  readonly owner: string | undefined;
+  readonly stack: string | undefined;
+}
+
+/** A stack describes the code of the tool's owner, so neither another tenant nor submitted code gets it. */
+function siteDetails({ owner, stack }: ThrowSite, { tenant, caller }: LocalCall, heading: string) {
+  const mayRead = owner === tenant && !caller.manifest.workflow?.sealed;
+  const site = mayRead ? toolStackOf(stack) : undefined;
+  return (
+    site && {
+      at: printable(site.at, 200),
+      stack: printableLines(`${printable(heading, 300)}${site.frames}`, 4_000),
+    }
+  );
+}
+
 /** Returns the failure of a call whose tool has thrown. */
-export function threw(tool: string, thrown: unknown, { manifest }: SkillPackage): Result<never> {
-  const stored = encodeThrown(manifest.workflow?.sealed ? asLogged(thrown) : thrown);
+export function threw(
+  tool: string,
+  thrown: unknown,
+  call: LocalCall,
+  site: ThrowSite,
+): Result<never> {
+  const stored = encodeThrown(call.caller.manifest.workflow?.sealed ? asLogged(thrown) : thrown);
+  const described = thrownDetails(thrown);
   // Skein's client reports the quota of one tenant in this way, which must not delay a tool's other callers.
   const isOwn = diagnostics.read(thrown, 'name') === 'SkeinHttpError';
   const retryAfterMs = isOwn ? undefined : diagnostics.read(thrown, 'retryAfterMs');
@@ -136,12 +173,13 @@ export function threw(tool: string, thrown: unknown, { manifest }: SkillPackage)
     typeof retryAfterMs === 'number' && Number.isFinite(retryAfterMs) && retryAfterMs > 0;
   const { error } = failure('TOOL_THREW', {
     tool,
-    ...thrownDetails(thrown),
+    ...described,
     ...(stored !== undefined && { thrown: stored }),
     ...(hasDelay && { retryAfterMs }),
   });
-  return {
-    ok: false,
-    error: { ...error, retryable: diagnostics.read(thrown, 'retryable') !== false },
-  };
+  // The position stays out of the message, which callers compare and pass on.
+  const where = siteDetails(site, call, `${described.name}: ${described.message}`);
+  const details = { ...error.details, ...where };
+  const retryable = diagnostics.read(thrown, 'retryable') !== false;
+  return { ok: false, error: { ...error, details, retryable } };
 }

@@ -56,14 +56,20 @@ class SharedNode {
   /** The handler of the connection whose tools the node calls. */
   #onError: EmbeddedOptions['onError'];
   #startedWith: EmbeddedOptions['node'];
+  #concurrency: number | undefined;
   #url = '';
   #leases = 0;
 
   acquire(options: EmbeddedOptions): Promise<NodeLease> {
     return this.#inTurn(async () => {
-      const tools = options.tools ? toolSetOf(options.tools) : this.#tools;
-      if (this.#node && shapeOfTools(tools) !== shapeOfTools(this.#tools)) await this.#stop();
+      const tools = options.tools ? toolSetOf(options.tools, options.aroundTool) : this.#tools;
+      // A connection without tools keeps the limit of the one that has brought them.
+      const { concurrency = options.tools ? undefined : this.#concurrency } = options;
+      const isChanged =
+        shapeOfTools(tools) !== shapeOfTools(this.#tools) || concurrency !== this.#concurrency;
+      if (this.#node && isChanged) await this.#stop();
       this.#tools = tools;
+      this.#concurrency = concurrency;
       if (options.tools) this.#onError = options.onError;
       if (!this.#node) this.#startedWith = options.node;
       for (const warning of ignoredOptions(options, this.#startedWith))
@@ -97,6 +103,7 @@ class SharedNode {
       await this.#stop();
       this.#tools = toolSetOf({});
       this.#onError = undefined;
+      this.#concurrency = undefined;
     });
   }
 
@@ -117,6 +124,7 @@ class SharedNode {
         this.#calls,
         (error) => this.#onThrow(error),
       ),
+      toolConcurrency: this.#concurrency,
       http: { ...node.http, port, ownKey: this.#key },
     });
     if (started.ok) return started.value;

@@ -1,8 +1,7 @@
 /** Requests an erasure, and follows it to its end. */
+
 import type { ErasureReport } from '../../contracts/tenants/erasure.ts';
-import { invalidArgument } from '../client/http-error.ts';
-import { pause } from '../client/waiting.ts';
-import { checkFields, shown } from './options.ts';
+import { followProgress } from './progress.ts';
 import { newIdempotencyKey, type Requests } from './requests.ts';
 
 /** One run by its ID, or the runs with a label such as `customer=ada`. */
@@ -18,32 +17,18 @@ export interface EraseOptions {
   readonly signal?: AbortSignal;
 }
 
-const POLL_MS = 100;
-const POLL_MS_MAX = 1_000;
-
-export async function erase(
+export const erase = (
   requests: Pick<Requests, 'send'>,
   path: string,
   body: object,
-  options: EraseOptions = {},
-): Promise<ErasureReport> {
-  checkFields('an erasure', options, ['onProgress', 'signal']);
-  const { onProgress = () => undefined, signal } = options;
-  if (typeof onProgress !== 'function')
-    throw invalidArgument('onProgress', shown(onProgress), 'a function');
-  signal?.throwIfAborted();
-  let report = await requests.send<ErasureReport>({
-    path,
-    body,
-    idempotencyKey: newIdempotencyKey(),
-  });
-  onProgress(report);
-  for (let polls = 1; report.state !== 'done'; polls++) {
-    await pause(Math.min(polls * POLL_MS, POLL_MS_MAX), signal);
-    signal?.throwIfAborted();
-    const before = JSON.stringify(report);
-    report = await requests.send({ path: `/v1/erasures/${report.id}` });
-    if (JSON.stringify(report) !== before) onProgress(report);
-  }
-  return report;
-}
+  options?: EraseOptions,
+): Promise<ErasureReport> =>
+  followProgress<ErasureReport>(
+    {
+      what: 'an erasure',
+      first: () => requests.send({ path, body, idempotencyKey: newIdempotencyKey() }),
+      next: ({ id }) => requests.send({ path: `/v1/erasures/${id}` }),
+      isFinished: ({ state }) => state === 'done',
+    },
+    options,
+  );

@@ -14,14 +14,10 @@ const textOf = (value: unknown): string | undefined =>
 
 /** Returns a warning for each such option. `startedWith` has the options with which the node was or will be started. */
 export function ignoredOptions(
-  { concurrency, node = {}, dataDir }: EmbeddedOptions,
+  { node = {}, dataDir }: EmbeddedOptions,
   startedWith: EmbeddedOptions['node'] = {},
 ): readonly string[] {
   const warnings: string[] = [];
-  if (concurrency !== undefined)
-    warnings.push(
-      'the option concurrency has no effect with dataDir: declare `concurrency` on a tool to limit its calls',
-    );
   for (const [name, value] of Object.entries(node)) {
     if (value === undefined) continue;
     if (name === 'tools' || name === 'dataDir')

@@ -3,6 +3,7 @@
 import type { Tools } from '../../entry/workflow.ts';
 import type { NodeOptions } from '../../runtime/index.ts';
 import { invalidArgument, refuseUnknown } from '../client/http-error.ts';
+import type { AroundTool } from './tools/around-tool.ts';
 
 interface CommonOptions {
   /** The functions that workflows can call. */
@@ -16,11 +17,13 @@ interface CommonOptions {
    * until it is promoted or withdrawn. By default a new version becomes current.
    */
   readonly share?: number;
-  /** The most tool calls that this replica executes at once. Default 100. An embedded node has no such limit, and warns if it is set. */
+  /** The most tool calls that this replica or embedded node executes at once. Default: 100 for a replica, and no limit for an embedded node. */
   readonly concurrency?: number;
   /** How long a request is retried while the nodes are unavailable or busy. Default 60,000. */
   readonly timeoutMs?: number;
-  /** Receives what tools throw, as the `cause`, and warnings about the connection, the deployment and the options. By default they go to stderr. */
+  /** Wraps each attempt of every tool, for an error tracker or a transaction. */
+  readonly aroundTool?: AroundTool;
+  /** Receives what tools throw, as the `cause`, and warnings about the connection, the deployment and the options. By default they go to stderr. Declare the parameter as `AppError` to read the tenant, the run and the tool. */
   readonly onError?: (error: Error) => void;
 }
 
@@ -45,7 +48,16 @@ export interface EmbeddedOptions extends CommonOptions {
 /** The options of {@link connect}. */
 export type ConnectOptions = RemoteOptions | EmbeddedOptions;
 
-const COMMON = ['tools', 'workflows', 'name', 'share', 'concurrency', 'timeoutMs', 'onError'];
+const COMMON = [
+  'tools',
+  'workflows',
+  'name',
+  'share',
+  'concurrency',
+  'timeoutMs',
+  'aroundTool',
+  'onError',
+];
 
 export const shown = (value: unknown): string =>
   typeof value === 'string' ? JSON.stringify(value.slice(0, 100)) : String(value).slice(0, 100);
@@ -72,7 +84,7 @@ export function checkShare(share: unknown): void {
 /** Throws ARGUMENT_INVALID. Tools and workflows are checked where they are read. */
 export function checkOptions(options: ConnectOptions): void {
   checkFields('connect', options, [...COMMON, 'url', 'key', 'dataDir', 'node']);
-  const { url, dataDir, name, concurrency, timeoutMs, onError } = options;
+  const { url, dataDir, name, concurrency, timeoutMs, aroundTool, onError } = options;
   if ((url === undefined) === (dataDir === undefined)) {
     const found = url === undefined ? 'neither url nor dataDir' : 'both url and dataDir';
     throw invalidArgument('options', found, 'url and key, or dataDir for an embedded node');
@@ -85,8 +97,11 @@ export function checkOptions(options: ConnectOptions): void {
   if (options.share !== undefined) checkShare(options.share);
   if (options.share !== undefined && options.workflows === undefined)
     throw invalidArgument('share', 'no `workflows`', 'the code that is to get the share');
-  if (onError !== undefined && typeof onError !== 'function')
-    throw invalidArgument('onError', shown(onError), 'a function');
+  for (const [field, value] of Object.entries({ aroundTool, onError }))
+    if (value !== undefined && typeof value !== 'function')
+      throw invalidArgument(field, shown(value), 'a function');
+  if (aroundTool && options.tools === undefined)
+    throw invalidArgument('aroundTool', 'no `tools`', 'the tools that it is to wrap');
   if (options.url === undefined) checkEmbedded(options);
   else checkRemote(options);
 }

@@ -26,7 +26,7 @@ export async function publish(
   options: ConnectOptions,
 ): Promise<Publication> {
   const { workflows, name, share, concurrency, onError } = options;
-  const tools = toolSetOf(options.tools);
+  const tools = toolSetOf(options.tools, options.aroundTool);
   const requests = new Requests(connection, key, options.timeoutMs);
   await greet(requests, options);
   let deployed =

@@ -41,8 +41,8 @@ export class AppRuns {
   /** Implements `App.start`. */
   async start(name: string, input: unknown, options: StartOptions = {}): Promise<RunHandle> {
     checkText('name', name);
-    checkFields('start', options, ['id', 'labels', 'key', 'signal', 'startBy']);
-    const { id, labels, key, signal } = options;
+    checkFields('start', options, ['id', 'labels', 'key', 'signal', 'startBy', 'context']);
+    const { id, labels, key, signal, context } = options;
     if (id !== undefined && !isCallerId(id)) throw invalidArgument('id', shown(id), CALLER_ID_RULE);
     if (signal instanceof AbortSignal)
       throw invalidArgument('signal', 'an AbortSignal', 'a signal for the run: { name, value }');
@@ -51,6 +51,7 @@ export class AppRuns {
       input: encodeArgument('input', input),
       id,
       labels,
+      context,
       startBy: encodeTime('startBy', options.startBy),
       key,
       signal: signal && { ...signal, value: encodeArgument('signal', signal.value) },
@@ -127,6 +128,15 @@ export class AppRuns {
           path: `${path}/cancel`,
           body: { graceful: true },
           idempotencyKey: newIdempotencyKey(),
+        });
+      },
+      retry: async (options = {}) => {
+        checkFields('retry', options, ['newCode', 'idempotencyKey']);
+        const { newCode, ...keyed } = options;
+        await requests.send({
+          path: `${path}/retry`,
+          body: { newCode },
+          idempotencyKey: keyOf('retry', keyed),
         });
       },
       status: async () => {

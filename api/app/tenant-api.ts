@@ -1,8 +1,11 @@
 /** What an application can do for a tenant besides using its runs and actors. */
+
 import type { ErasureReport } from '../../contracts/tenants/erasure.ts';
+import { type ActorRepairs, actorRepairs } from '../client/actor-repairs.ts';
 import type { TenantUsage } from '../http/usage.ts';
 import { type EraseOptions, erase, type RunsToErase } from './erasures.ts';
 import type { Requests } from './requests.ts';
+import { runsApi, type TenantRuns } from './run-search.ts';
 import { secretsApi, type TenantSecrets } from './secrets.ts';
 import { type TenantCode, tenantCode } from './tenant-code.ts';
 import { type TenantTriggers, triggersApi } from './triggers.ts';
@@ -10,6 +13,10 @@ import { readUsage, type UsagePeriod } from './usage.ts';
 
 /** The operations of one tenant. `App` has them for the tenant of its key. */
 export interface TenantApi extends TenantCode, TenantTriggers {
+  /** Lists and counts the tenant's runs, and applies an action to all that match a filter. */
+  readonly runs: TenantRuns;
+  /** Finds and repairs the tenant's stuck actors. */
+  readonly actorRepairs: ActorRepairs;
   /** The tenant's own secrets. */
   readonly secrets: TenantSecrets;
   /** Returns what the tenant has used, in total and by day. */
@@ -22,6 +29,8 @@ export const tenantApi = (requests: Pick<Requests, 'send'>): TenantApi => ({
   ...triggersApi(requests),
   ...tenantCode(requests),
   usage: (period) => readUsage(requests, period),
+  runs: runsApi(requests),
+  actorRepairs: actorRepairs((path, body) => requests.send({ path, ...(body && { body }) })),
   secrets: secretsApi(requests),
   erase: (runs, options) => erase(requests, '/v1/erasures', runs || {}, options),
 });

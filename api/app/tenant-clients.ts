@@ -5,6 +5,7 @@ import { invalidArgument } from '../client/http-error.ts';
 import { shown } from './options.ts';
 import type { Publication } from './publication.ts';
 import { appClosed, Requests } from './requests.ts';
+import { confinedTo } from './run-search.ts';
 import { AppRuns } from './runs.ts';
 import { Streams } from './streams.ts';
 import { tenantAdmin } from './tenant-admin.ts';
@@ -56,7 +57,13 @@ export class TenantClients {
     if (this.#isClosed) throw appClosed();
     const connection = this.#connections.get(name)?.deref() ?? this.#connect(name);
     const opened = this.#opened.get(connection) ?? this.open(undefined, connection);
-    opened.handle ??= { name, ...opened.client, ...tenantAdmin(opened.requests, name) };
+    const { client, requests } = opened;
+    opened.handle ??= {
+      name,
+      ...client,
+      runs: confinedTo(name, client.runs),
+      ...tenantAdmin(requests, name),
+    };
     return opened.handle;
   }
 

@@ -22,6 +22,8 @@ export interface RolloutOptions {
 export interface DeployOptions extends RolloutOptions {
   /** Ramps the version: it gets this share of new runs, events and actor keys, from 0 to 1, and does not become current. */
   readonly share?: number;
+  /** Locks the deployment, so that the tenant's own keys cannot change, shadow or read it. It needs an admin key. */
+  readonly isLocked?: boolean;
 }
 
 /** The deployed workflows and actors of a tenant. */
@@ -88,7 +90,7 @@ async function change(
 export const tenantCode = (requests: Pick<Requests, 'send'>): TenantCode => ({
   deploy: async (code, options = {}) => {
     checkFields('deploy', code, ['name', 'files', 'version', 'code']);
-    checkFields('deploy', options, ['share', 'dryRun']);
+    checkFields('deploy', options, ['share', 'dryRun', 'isLocked']);
     return uploadDeployment(requests, { ...code, ...options, name: code.name ?? 'main' }, BUILD_MS);
   },
   deployments: {

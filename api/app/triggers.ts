@@ -102,6 +102,8 @@ export interface TenantTriggers {
     options?: {
       readonly id?: string;
       readonly labels?: Readonly<Record<string, string>>;
+      /** Texts about the caller, which the tools of the runs receive as `callerContext`. */
+      readonly context?: Readonly<Record<string, string>>;
       /** The runs that are still queued at this time fail with RUN_EXPIRED. */
       readonly startBy?: Date;
     },
@@ -135,12 +137,12 @@ export function triggersApi(requests: Pick<Requests, 'send'>): TenantTriggers {
   };
   return {
     publish: async (name, payload, options = {}) => {
-      checkFields('publish', options, ['id', 'labels', 'startBy']);
-      const { id = crypto.randomUUID(), labels } = options;
+      checkFields('publish', options, ['id', 'labels', 'startBy', 'context']);
+      const { id = crypto.randomUUID(), labels, context } = options;
       const startBy = encodeTime('startBy', options.startBy);
       return requests.send({
         path: '/v1/events',
-        body: { name, id, labels, startBy, payload: encodeArgument('payload', payload) },
+        body: { name, id, labels, context, startBy, payload: encodeArgument('payload', payload) },
       });
     },
     waitingEvents: async (page = {}) =>

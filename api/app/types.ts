@@ -45,6 +45,8 @@ export interface StartOptions {
   readonly id?: string;
   /** Texts by which the run can be found. */
   readonly labels?: Readonly<Record<string, string>>;
+  /** Texts about the caller, such as a user ID, which tools receive as `callerContext`. The workflow can neither read nor change them. */
+  readonly context?: Readonly<Record<string, string>>;
   /** A business key, instead of `id`. While the workflow has an unfinished run with this key, that run is returned. */
   readonly key?: string;
   /** A signal for the run that has `key`. A new run is recorded together with it. */
@@ -93,6 +95,11 @@ export interface RunHandle<Output = unknown> {
   update<Reply = unknown>(name: string, value?: unknown, options?: MessageOptions): Promise<Reply>;
   /** Asks the run to cancel, unless it has finished. It never cuts the run's clean-up short. */
   cancel(): Promise<void>;
+  /**
+   * Retries a failed run from the point of failure, without repeating its finished steps. With `newCode`, it continues
+   * with the current code, or rejects with WORKFLOW_DIVERGED if that does not replay its history.
+   */
+  retry(options?: MessageOptions & { readonly newCode?: boolean }): Promise<void>;
   /** Returns the state, labels, steps and waits of the latest run. */
   status(): Promise<RunView>;
 }

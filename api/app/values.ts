@@ -24,6 +24,13 @@ export function ownErrorOf(failure: unknown): unknown {
   if (!(own instanceof Error)) return failure;
   // The failure has the position in the workflow, which says more than the frames of the decoder.
   own.stack = `${own.name}: ${own.message}\n    in ${failure.run ?? 'a run'}, ${failure.message}`;
+  // The property is not enumerable, so that the error still equals the one that was thrown.
+  if (failure.correlationId !== undefined && !('correlationId' in own))
+    Object.defineProperty(own, 'correlationId', {
+      value: failure.correlationId,
+      writable: true,
+      configurable: true,
+    });
   return own;
 }
 

@@ -66,15 +66,18 @@ export async function callActor(
   message: { readonly type: string; readonly payload: unknown },
   options: ActorCallOptions = {},
 ): Promise<unknown> {
-  refuseUnknown('a call', options, ['idempotencyKey', 'timeoutMs']);
-  const { idempotencyKey, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  refuseUnknown('a call', options, ['idempotencyKey', 'timeoutMs', 'context']);
+  const { idempotencyKey, context, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > TIMEOUT_MAX_MS)
     throw invalidArgument('timeoutMs', `${timeoutMs}`, `an integer from 1 to ${TIMEOUT_MAX_MS}`);
   const call: ActorCall = {
     actor,
     type: message.type,
     // A Date would arrive as a string, although the method's parameter has the type Date.
-    json: requestBody({ key: actor.key, ...message }, { isExact: true }),
+    json: requestBody(
+      { key: actor.key, ...message, ...(context !== undefined && { context }) },
+      { isExact: true },
+    ),
     idempotencyKey,
     trace: traceHeaders(),
     timeoutMs,
@@ -97,6 +100,14 @@ export async function callActor(
 const replyMsOf = ({ timeoutMs }: ActorCall): number =>
   Math.min(REPLY_MS, Math.floor(timeoutMs / 10));
 
+const reportMsWithin = (limitMs: number): number => Math.min(REPORT_MS, Math.floor(limitMs / 10));
+
+const isRetryable = (error: unknown): error is SkeinHttpError =>
+  error instanceof SkeinHttpError && error.retryable;
+
+const isReportedTimeout = (error: unknown): boolean =>
+  isRetryable(error) && error.status === GATEWAY_TIMEOUT;
+
 /** The call keeps its permit between attempts, so that an outage does not start the deadlines of a whole burst. */
 async function sendCall(connection: Connection, call: ActorCall, permit: Permit): Promise<unknown> {
   const { actor, timeoutMs, hasOwnTimeout, idempotencyKey = randomKey() } = call;
@@ -114,6 +125,7 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
   const leftMs = (): number => deadline.leftMs;
   let attemptMs = connection.urls.length > 1 ? FIRST_ATTEMPT_MS : timeoutMs;
   let lastError: Error | undefined;
+  let correlationId: string | undefined;
   let mayBeProcessed = false;
 
   for (let failures = 0, refusals = 0; leftMs() > 0; failures++) {
@@ -124,6 +136,8 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
     const sentMs = performance.now();
     const limitMs = Math.max(1, Math.min(attemptMs, leftMs()));
     const mayReport = limitMs + REPORT_MS <= leftMs();
+    // The node's own timeout has a correlation ID, so it must come first. A retry uses the remaining time.
+    const earlyMs = mayReport || isReportedTimeout(lastError) ? 0 : reportMsWithin(limitMs);
     let failure: Error;
     if (credential instanceof Error) {
       connection.discard(actor, pending);
@@ -131,7 +145,7 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
       lastError = failure;
     } else
       try {
-        const body = `${call.json.slice(0, -1)},"timeoutMs":${limitMs}}`;
+        const body = `${call.json.slice(0, -1)},"timeoutMs":${limitMs - earlyMs}}`;
         const request = { path, body, headers, signal: attempt.signal };
         const answer = connection.sendTo(url, credential, request).then((sent) => sent.json());
         const waitMs = mayReport ? limitMs + REPORT_MS : limitMs;
@@ -140,13 +154,17 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
         return reply;
       } catch (thrown) {
         const error = thrown instanceof SkeinHttpError ? thrown : undefined;
+        // Only a node that had the time to report a timeout is known to be silent.
+        const isCutOff = attempt.signal.aborted && !mayReport && earlyMs < REPORT_MS;
+        // An attempt that the deadline has cut off explains less than an earlier answer.
+        const earlier = isCutOff && isRetryable(lastError) ? lastError : undefined;
         if (error && connection.mayRenew(error, ++refusals)) connection.discard(actor, pending);
         else if (error && !error.retryable) {
           answered(permit, sentMs);
           throw error;
         } else {
           refusals = 0;
-          permit.failed(requestError(url, thrown, attempt.signal));
+          permit.failed(earlier ?? requestError(url, thrown, attempt.signal));
         }
         if (isNodeFailure(thrown)) connection.failOver(url);
         if (attempt.signal.aborted && mayReport) connection.leaveIfSilent(url, sentMs);
@@ -155,17 +173,16 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
           ? error.status === GATEWAY_TIMEOUT || error.code === 'HTTP_STATUS'
           : !wasNotSent(thrown);
         failure = error ?? connectionError(url, thrown, attempt.signal);
-        // An attempt that the deadline has cut off explains less than an earlier answer.
-        const isCutOff = attempt.signal.aborted && !mayReport;
-        if (!(isCutOff && lastError instanceof SkeinHttpError && lastError.retryable))
-          lastError = failure;
+        lastError =
+          earlier ?? (isCutOff ? new Error('no response arrived before the deadline') : failure);
+        correlationId = error?.correlationId ?? correlationId;
       }
     if (!(await deadline.awaitRetry(failure, failures))) break;
   }
   // The last error may say that the call was not processed, which is true only of its own attempt.
   if (!mayBeProcessed && lastError instanceof SkeinHttpError) throw lastError;
   const cause = lastError ?? new Error('no time was left for a request');
-  throw noReply(call, cause, mayBeProcessed ? idempotencyKey : undefined);
+  throw noReply(call, cause, mayBeProcessed ? idempotencyKey : undefined, correlationId);
 }
 
 function answered(permit: Permit, sentMs: number): void {
@@ -177,7 +194,12 @@ function answered(permit: Permit, sentMs: number): void {
 }
 
 /** `keyInDoubt` is the idempotency key of a call that may have been processed. */
-function noReply(call: ActorCall, cause: Error, keyInDoubt?: string): SkeinHttpError {
+function noReply(
+  call: ActorCall,
+  cause: Error,
+  keyInDoubt?: string,
+  correlationId = cause instanceof SkeinHttpError ? cause.correlationId : undefined,
+): SkeinHttpError {
   const { actor, type, timeoutMs } = call;
   const failed = `${actor.kind}/${actor.key} did not reply to ${type} within ${timeoutMs} ms (${cause.message})`;
   const problem =
@@ -192,7 +214,6 @@ function noReply(call: ActorCall, cause: Error, keyInDoubt?: string): SkeinHttpE
           status: UNAVAILABLE,
           detail: `${failed}; the call was not processed`,
         };
-  const { correlationId } = cause instanceof SkeinHttpError ? cause : {};
   const error = new SkeinHttpError({
     ...problem,
     ...(correlationId && { correlationId }),

@@ -14,7 +14,7 @@ export class SkeinHttpError extends Error {
   readonly retryable: boolean;
   /** The run that the request has, or may have, started or changed. */
   declare readonly run?: string;
-  /** For an actor call, the ID that `skein trace` and `skein logs --run` take. */
+  /** For an actor call or a failed run, the ID that `skein trace` and `skein logs --run` take. */
   declare readonly correlationId?: string;
   /** For EVENTS_EXPIRED, the sequence of the actor's latest event. */
   declare readonly last?: number;

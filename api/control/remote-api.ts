@@ -69,27 +69,18 @@ export class RemoteApi {
   }
 
   /** Sends a request of the control protocol, and passes each line of the response to `onLine`. */
-  async control(
+  control(
     { method, path, body }: { method: string; path: string; body: string | undefined },
     onLine: (line: string) => void,
     options: SendOptions,
   ): Promise<Result<void>> {
     const sent = JSON.stringify({ method, path, body: body && JSON.parse(body) });
-    const ended = await this.#exchange(
-      'POST',
-      REMOTE_CONTROL_PATH,
-      sent,
-      options,
-      async (response) => {
-        if (!isOfType(response, 'text/event-stream')) return this.#notSkein(response);
-        const parser = createParser({ onEvent: ({ data }) => onLine(data) });
-        for await (const chunk of response.setEncoding('utf8')) parser.feed(chunk);
-        return response.complete
-          ? success(undefined)
-          : this.unreachable('the connection was closed');
-      },
-    );
-    return ended.ok ? ended : { ok: false, error: withRoleAdvice(ended.error) };
+    return this.#exchange('POST', REMOTE_CONTROL_PATH, sent, options, async (response) => {
+      if (!isOfType(response, 'text/event-stream')) return this.#notSkein(response);
+      const parser = createParser({ onEvent: ({ data }) => onLine(data) });
+      for await (const chunk of response.setEncoding('utf8')) parser.feed(chunk);
+      return response.complete ? success(undefined) : this.unreachable('the connection was closed');
+    });
   }
 
   /** Returns the headers and TLS options with which another client authenticates like this one. */
@@ -222,9 +213,3 @@ const isOfType = ({ headers }: IncomingMessage, type: string): boolean =>
 
 const errorOf = ({ code, detail, retryable }: Problem): SkeinError =>
   ({ code, message: String(detail), retryable, details: {} }) as SkeinError;
-
-/** The route refuses a key below operator before it knows the command, which may need more. */
-const withRoleAdvice = (error: SkeinError): SkeinError =>
-  error.code === 'ROLE_MISSING' && error.message.includes('with the role operator,')
-    ? { ...error, message: `${error.message}. Commands on runs, code and configuration need admin` }
-    : error;

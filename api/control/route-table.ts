@@ -2,6 +2,7 @@
  * The route table of the control socket. Each route has a body schema, a handler on a node, and a
  * handler on a group. A group forwards to its nodes unless only the supervisor knows the answer.
  */
+
 import { memberOfCluster, nodesOutsideGroup } from './group-members.ts';
 import {
   activityOfGroup,
@@ -17,6 +18,7 @@ import {
 } from './group-queries.ts';
 import { ACTOR_ROUTES } from './routes/actors.ts';
 import { featureRoute } from './routes/features.ts';
+import { JOB_ROUTES } from './routes/jobs.ts';
 import { NODE_ROUTES } from './routes/nodes.ts';
 import { POLICY_ROUTES } from './routes/policy.ts';
 import { fitsPath, type Route } from './routes/route.ts';
@@ -26,6 +28,7 @@ import { TENANT_ROUTES } from './routes/tenants.ts';
 
 const ROUTES = [
   ...ACTOR_ROUTES,
+  ...JOB_ROUTES,
   ...NODE_ROUTES,
   ...POLICY_ROUTES,
   ...RUN_ROUTES,

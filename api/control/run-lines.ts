@@ -22,7 +22,7 @@ const needsRunId = ({ runId, idempotencyKey, key }: ControlRun): boolean =>
   runId === undefined && idempotencyKey === undefined && key === undefined;
 
 /** The line has the form of an outcome, which a client of an earlier release replaces with the real one. */
-const announcement = (runId: RunId): RunLine => ({
+export const announcement = (runId: RunId): RunLine => ({
   isProvisional: true,
   outcome: {
     ...unconfirmedStart(runId, 'the connection was lost'),

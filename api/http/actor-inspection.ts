@@ -98,6 +98,9 @@ const ActorDetailSchema = Type.Object(
     ...listing,
     state: Type.Unknown({ description: 'Null if the actor has stored none.' }),
     stateVersion: orNull(count, 'The version that the actor declares for its state.'),
+    paused: Type.Optional(
+      Type.Object({ at: time, by: text }, { ...closed, description: 'Set while it is paused.' }),
+    ),
     reminders: Type.Array(
       Type.Object(
         {
@@ -109,6 +112,9 @@ const ActorDetailSchema = Type.Object(
           reason: Type.Optional(
             Type.String({ description: 'Why its current firing has last failed.' }),
           ),
+          retryAt: Type.Optional(
+            Type.String({ format: 'date-time', description: 'When its failed firing is retried.' }),
+          ),
         },
         closed,
       ),
@@ -116,7 +122,14 @@ const ActorDetailSchema = Type.Object(
     ),
     failedMessages: Type.Array(
       Type.Object(
-        { type: text, payload: Type.Unknown(), failures: count, retryAt: time, reason: text },
+        {
+          id: Type.Optional(Type.String({ description: 'Selects it for a retry or a discard.' })),
+          type: text,
+          payload: Type.Unknown(),
+          failures: count,
+          retryAt: time,
+          reason: text,
+        },
         closed,
       ),
       { description: 'The first 1,000 durable messages that failed and are being retried.' },
@@ -152,21 +165,30 @@ const detailOf = (actor: ActorInspection): ActorDetailView => ({
   isActive: actor.isActive,
   state: actor.state ?? null,
   stateVersion: actor.stateVersion ?? null,
-  reminders: actor.reminders.map(({ name, dueAtMs, everyMs, payload, failures, reason }) => ({
-    name,
-    dueAt: new Date(dueAtMs).toISOString(),
-    everyMs: everyMs ?? null,
-    payload: payload ?? null,
-    failures: failures ?? 0,
-    ...(reason !== undefined && { reason }),
-  })),
-  failedMessages: actor.failedMessages.map(({ type, payload, failures, retryAtMs, reason }) => ({
-    type,
-    payload: payload ?? null,
-    failures,
-    retryAt: new Date(retryAtMs).toISOString(),
-    reason,
-  })),
+  ...(actor.paused && {
+    paused: { at: new Date(actor.paused.atMs).toISOString(), by: actor.paused.by },
+  }),
+  reminders: actor.reminders.map(
+    ({ name, dueAtMs, everyMs, payload, failures, reason, retryAtMs }) => ({
+      name,
+      dueAt: new Date(dueAtMs).toISOString(),
+      everyMs: everyMs ?? null,
+      payload: payload ?? null,
+      failures: failures ?? 0,
+      ...(reason !== undefined && { reason }),
+      ...(retryAtMs !== undefined && { retryAt: new Date(retryAtMs).toISOString() }),
+    }),
+  ),
+  failedMessages: actor.failedMessages.map(
+    ({ id, type, payload, failures, retryAtMs, reason }) => ({
+      ...(id !== undefined && { id }),
+      type,
+      payload: payload ?? null,
+      failures,
+      retryAt: new Date(retryAtMs).toISOString(),
+      reason,
+    }),
+  ),
   ...(actor.isTruncated && { isTruncated: true }),
   storageBytes: actor.storageBytes,
   lastEvent: actor.lastEvent,

@@ -175,7 +175,7 @@ export class ApiKeys {
   callerOf(key: string): Caller | undefined {
     const id = this.#verified.get(key)?.id ?? /^skein_([0-9a-f]{8})_[0-9a-f]{64}$/.exec(key)?.[1];
     if (id === undefined) return undefined;
-    this.#refresh();
+    this.#refresh(id);
     const problem = this.#problem;
     if (problem && problem.message !== this.#lastReported) this.#onBroken(problem);
     this.#lastReported = problem?.message ?? '';
@@ -194,11 +194,12 @@ export class ApiKeys {
     return isSame;
   }
 
-  #refresh(): void {
+  #refresh(wantedId?: string): void {
     const nowMs = this.#ports.clock.monotonicMs();
     const isRecent = nowMs - this.#checkedMs < KEYS_RECHECK_MS;
-    // Without a valid key the files are always checked, so that the first key works immediately.
-    if (isRecent && this.#keys.size > 0) return;
+    // The files are always checked for an unknown key, so that a new one works immediately.
+    if (isRecent && (wantedId === undefined ? this.#keys.size > 0 : this.#keys.has(wantedId)))
+      return;
     this.#checkedMs = nowMs;
     const [own, revoked] = [this.#reloader.current(), this.#revoked.current()];
     if (own.ok) this.#own = own.value;

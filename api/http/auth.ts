@@ -156,6 +156,14 @@ export const apiCallOf = ({ id, name, role, tenant }: Caller, operation: string,
   tenant,
 });
 
+/** Names the key under whose policy a job acts on each run. */
+export function jobCallerOf(
+  caller: Caller,
+): Omit<ReturnType<typeof apiCallOf>, 'operation' | 'on'> {
+  const { operation: _, on: __, ...key } = apiCallOf(caller, '', '');
+  return key;
+}
+
 /**
  * Checks a change against the node's policy and records it in the audit log. Fails with
  * POLICY_DENIED.

@@ -14,6 +14,7 @@ import {
 import { DeployRequestSchema } from '../../contracts/schemas.ts';
 import { isUnknownRoute } from '../control/protocol.ts';
 import type { Caller } from './api-keys.ts';
+import { isUnknownToNode } from './earlier-nodes.ts';
 import { type Operation, operation, type Session } from './operation.ts';
 import { nameOf } from './tenant-runs.ts';
 
@@ -58,6 +59,7 @@ const DeploymentSchema = Type.Object(
     name: text,
     current: Type.String({ description: 'The version of actors, and of starts that name none.' }),
     isPinned: Type.Boolean({ description: 'An operator has chosen the current version.' }),
+    isLocked: Type.Optional(Type.Boolean({ description: 'Only an admin key can change it.' })),
     ramp: Type.Optional(
       Type.Object(
         { version: text, share: Type.Number() },
@@ -73,10 +75,29 @@ const DeploymentSchema = Type.Object(
 export type DeploymentView = Static<typeof DeploymentSchema>;
 
 /** What an admin uploads for another tenant is that tenant's code. */
-function accessOf({ role, serves, isHosted }: Caller): ToolAccess {
+export function accessOf({ role, serves, isHosted }: Caller): ToolAccess {
   if (isHosted) return 'public';
   if (role === 'admin') return 'all';
   return serves ? 'connected' : 'public';
+}
+
+/**
+ * Sends a request about the deployments of the caller's tenant, with what the caller may do. `earlier` is the request
+ * for a node of release 454d930a, which refuses the other fields and has no locked deployments.
+ */
+async function askAsCaller(
+  { node, caller }: Session,
+  ending: string,
+  earlier: object,
+): Promise<Result<unknown>> {
+  const path = `/v1/tenants/${caller.tenant}/deployments${ending}`;
+  const isPlatform = caller.role === 'admin' && caller.isHosted;
+  const answer = await node.post(path, {
+    ...earlier,
+    access: accessOf(caller),
+    ...(isPlatform && { isPlatform }),
+  });
+  return isUnknownToNode(answer) ? node.post(path, earlier) : answer;
 }
 
 /** Lists the current workflows of the caller's tenant that it may run. */
@@ -107,10 +128,11 @@ export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
       { name: text, version: text, ...names, current: text, impact: Type.Array(ImpactSchema) },
       closed,
     ),
-    handle: async ({ node, caller, body, permit }) => {
+    handle: async (request) => {
+      const { caller, body, permit } = request;
       const permitted = await permit(body.version ? `${body.name}@${body.version}` : body.name);
       return permitted.ok
-        ? node.post(`/v1/tenants/${caller.tenant}/deployments`, {
+        ? askAsCaller(request, '', {
             ...body,
             by: nameOf(caller),
             access: accessOf(caller),
@@ -129,11 +151,8 @@ export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
     query: Type.Object({ version: DeployRequestSchema.properties.version }, closed),
     answer: Type.Object({ files: Type.Union([Type.Record(text, text), Type.Null()]) }, closed),
     isCostly: true,
-    handle: async ({ node, caller, name, query }) => {
-      const found = await node.post(`/v1/tenants/${caller.tenant}/deployments/files`, {
-        name,
-        ...query,
-      });
+    handle: async (request) => {
+      const found = await askAsCaller(request, '/files', { name: request.name, ...request.query });
       return found.ok ? success({ files: found.value }) : found;
     },
   }),
@@ -145,12 +164,11 @@ export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
     summary:
       'Deletes a deployment that has no unfinished runs, keeps its data, and reports the work that is left without code.',
     answer: Type.Object({ name: text, impact: Type.Optional(Type.Array(ImpactSchema)) }, closed),
-    handle: async ({ node, caller, name, permit }) => {
+    handle: async (request) => {
+      const { caller, name, permit } = request;
       const permitted = await permit(name);
       const removal = { name, by: nameOf(caller), access: accessOf(caller) };
-      return permitted.ok
-        ? node.post(`/v1/tenants/${caller.tenant}/deployments/remove`, removal)
-        : permitted;
+      return permitted.ok ? askAsCaller(request, '/remove', removal) : permitted;
     },
   }),
   operation('listDeployments', {

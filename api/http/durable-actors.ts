@@ -1,16 +1,19 @@
 /** Operations of the HTTP API that call durable actors and list the active ones. */
-import Type from 'typebox';
+
+import Type, { type Static } from 'typebox';
 import type { ActorMessage } from '../../actors/index.ts';
-import { closed, LIMITS, mayBeProcessed, success } from '../../contracts/index.ts';
+import { closed, LIMITS, mayBeProcessed, type Result, success } from '../../contracts/index.ts';
+import { CallerContextSchema } from '../../contracts/schemas.ts';
 import type { ActiveActors, ActorTypes } from '../../runtime/index.ts';
 import { viewerOf } from './actor-inspection.ts';
 import { checkScope } from './actor-tokens.ts';
-import { ACTOR_CALL_BYTES, type Operation, operation } from './operation.ts';
+import { contextOf } from './caller-context.ts';
+import { ACTOR_CALL_BYTES, type ApiRequest, type Operation, operation } from './operation.ts';
 import { mayHaveActed } from './repeat-advice.ts';
 
 const text = Type.String();
 
-const Message = Type.Object(
+export const MessageSchema = Type.Object(
   {
     key: Type.String({
       minLength: 1,
@@ -25,9 +28,45 @@ const Message = Type.Object(
     }),
     payload: Type.Optional(Type.Unknown({ description: 'Any JSON.' })),
     timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: 600_000 })),
+    context: Type.Optional(CallerContextSchema),
   },
   closed,
 );
+
+/** Lists the active actors of the caller's tenant whose types the caller may see. */
+export async function visibleActiveActors(
+  { node, caller }: Pick<ApiRequest, 'node' | 'caller'>,
+  search: object,
+): Promise<Result<ActiveActors>> {
+  const own = { ...search, tenant: caller.tenant };
+  const found = await node.post<ActiveActors>('/v1/actor-queries/active', own);
+  if (!found.ok || found.value.actors.length === 0) return found;
+  const visible = await node.post<ActorTypes>('/v1/actor-queries/types', viewerOf(caller));
+  if (!visible.ok) return visible;
+  const kinds = new Set(visible.value.types.map(({ kind }) => kind));
+  const actors = found.value.actors.filter(({ skill }) => kinds.has(skill));
+  return success({ ...found.value, actors });
+}
+
+/** Sends a message to an actor of the caller's tenant, within the caller's scope and quotas. */
+export async function askActor(
+  request: ApiRequest<unknown, Static<typeof MessageSchema>>,
+): Promise<Result<{ readonly reply: unknown }>> {
+  const { node, caller, quotas, name: skill, body, idempotencyKey, callerTrace } = request;
+  const { tenant } = caller;
+  const { key, type, payload, timeoutMs } = body;
+  const context = contextOf(caller, body.context);
+  if (!context.ok) return context;
+  const refused =
+    checkScope(caller, { kind: skill, key, method: type }) ??
+    (await quotas.checkRate(tenant, node));
+  if (refused) return refused;
+  const message = { skill, tenant, key, type, payload, timeoutMs, idempotencyKey, callerTrace };
+  const reply = await request.askPermitted({ ...message, ...context.value } as ActorMessage);
+  if (!reply.ok && mayBeProcessed(reply.error))
+    return mayHaveActed({ idempotencyKey }, reply.error);
+  return reply.ok ? success({ reply: reply.value ?? null }) : reply;
+}
 
 export const DURABLE_ACTOR_OPERATIONS: readonly Operation[] = [
   operation('listActors', {
@@ -49,20 +88,14 @@ export const DURABLE_ACTOR_OPERATIONS: readonly Operation[] = [
       closed,
     ),
     handle: async ({ node, caller }) => {
-      const { tenant } = caller;
-      const found = await node.post<ActiveActors>('/v1/actor-queries/active', { tenant });
+      const found = await visibleActiveActors({ node, caller }, {});
       if (!found.ok) return found;
-      const { actors: own, isTruncated, unavailable } = found.value;
-      const gaps = {
+      const { actors, isTruncated, unavailable } = found.value;
+      return success({
+        actors: actors.map(({ skill, key }) => ({ skill, key })),
         ...(isTruncated && { isTruncated }),
         ...(unavailable.length > 0 && { unavailable }),
-      };
-      if (own.length === 0) return success({ actors: [], ...gaps });
-      const visible = await node.post<ActorTypes>('/v1/actor-queries/types', viewerOf(caller));
-      if (!visible.ok) return visible;
-      const kinds = new Set(visible.value.types.map(({ kind }) => kind));
-      const shown = own.filter(({ skill }) => kinds.has(skill));
-      return success({ actors: shown.map(({ skill, key }) => ({ skill, key })), ...gaps });
+      });
     },
   }),
   operation('askActor', {
@@ -70,7 +103,7 @@ export const DURABLE_ACTOR_OPERATIONS: readonly Operation[] = [
     path: '/v1/actors/{id}',
     role: 'runner',
     status: 200,
-    body: Message,
+    body: MessageSchema,
     maxBodyBytes: ACTOR_CALL_BYTES,
     bodyAdvice: 'a smaller payload: send large data in several calls, and keep it in `ctx.storage`',
     takesIdempotencyKey: true,
@@ -78,27 +111,6 @@ export const DURABLE_ACTOR_OPERATIONS: readonly Operation[] = [
     isCorrelated: true,
     summary: 'Sends a message to a skill actor on any node and returns its reply.',
     answer: Type.Object({ reply: Type.Unknown() }, closed),
-    handle: async ({
-      node,
-      caller,
-      quotas,
-      name: skill,
-      body,
-      idempotencyKey,
-      askPermitted,
-      callerTrace,
-    }) => {
-      const { tenant } = caller;
-      const { key, type, payload, timeoutMs } = body;
-      const refused =
-        checkScope(caller, { kind: skill, key, method: type }) ??
-        (await quotas.checkRate(tenant, node));
-      if (refused) return refused;
-      const message = { skill, tenant, key, type, payload, timeoutMs, idempotencyKey, callerTrace };
-      const reply = await askPermitted(message as ActorMessage);
-      if (!reply.ok && mayBeProcessed(reply.error))
-        return mayHaveActed({ idempotencyKey }, reply.error);
-      return reply.ok ? success({ reply: reply.value ?? null }) : reply;
-    },
+    handle: askActor,
   }),
 ];

@@ -46,6 +46,8 @@ export interface ApiRequest<Query = unknown, Body = unknown> extends Session {
    * POLICY_DENIED.
    */
   readonly permit: (on?: string, operation?: string) => Promise<Result<unknown>>;
+  /** Calls `work` in turn with the tenant's costly operations. An operation with `isCostly` must not use it. */
+  readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
   /** Returns this operation and the implied ones, for a request with which the node checks them. */
   readonly deferPermit: (implied: readonly string[]) => readonly string[];
   /** Like `permit` on an actor, and then sends it the message and returns its reply. */

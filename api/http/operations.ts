@@ -7,7 +7,6 @@ import Type, { type Static, type TSchema } from 'typebox';
 import {
   CALLER_ID_LENGTH_MAX,
   closed,
-  type Failure,
   failure,
   generatedKey,
   type Plan,
@@ -19,17 +18,19 @@ import {
 } from '../../contracts/index.ts';
 import {
   BusinessKeySchema,
+  CallerContextSchema,
   DeploymentIdSchema,
   PlanSchema,
   StartBySchema,
   StartSignalSchema,
 } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
-import { forkIdForKey, RUN_OPERATIONS, type RunReport, readPlan } from '../../runs/index.ts';
+import { forkIdForKey, RUN_OPERATIONS, readPlan } from '../../runs/index.ts';
 import type { Forecast } from '../../runtime/index.ts';
 import { actOnRun } from '../control/run-actions.ts';
 import { ACTOR_ACCESS_OPERATIONS } from './actor-access.ts';
 import { ACTOR_INSPECTION_OPERATIONS } from './actor-inspection.ts';
+import { ACTOR_REPAIR_OPERATIONS } from './actor-repairs.ts';
 import { LIST_REPLICAS } from './app-replicas.ts';
 import { APPROVAL_OPERATIONS } from './approvals.ts';
 import { CLUSTER_OPERATIONS } from './cluster.ts';
@@ -43,6 +44,7 @@ import { EXPERIMENT_OPERATIONS } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
 import { FAILED_TURNS } from './failed-turns.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
+import { JOB_OPERATIONS } from './jobs.ts';
 import { NODE_OPERATIONS } from './nodes.ts';
 import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './operation.ts';
 import { POLICY_OPERATIONS } from './policy.ts';
@@ -50,6 +52,7 @@ import { REMOTE_CONTROL } from './remote-control.ts';
 import { mayHaveActed, runContinues, withRepeatAdvice, withStartAdvice } from './repeat-advice.ts';
 import { CODE_OPERATIONS } from './run-code.ts';
 import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
+import { retryWithinQuotas, withinQuotas } from './run-quotas.ts';
 import { RUN_RESULT_OPERATIONS } from './run-results.ts';
 import { RUN_SEARCH_OPERATIONS } from './run-search.ts';
 import { RUN_STREAM_OPERATIONS } from './run-streams.ts';
@@ -61,7 +64,6 @@ import {
   awaitedRun,
   latestRun,
   nameOf,
-  refuseUnlisted,
   startAndReport,
   startRun,
   targetFor,
@@ -116,6 +118,7 @@ const CreateRun = Type.Object(
     key: Type.Optional(BusinessKeySchema),
     signal: Type.Optional(StartSignalSchema),
     startBy: Type.Optional(StartBySchema),
+    context: Type.Optional(CallerContextSchema),
     // The limit leaves room for the labels that the server adds.
     labels: Type.Optional(
       Type.Unsafe<Readonly<Record<string, string>>>({
@@ -162,23 +165,6 @@ async function newRunView(
   return view.ok ? view : runContinues(request, run, view.error);
 }
 
-/** Fails with CAPABILITY_DENIED if the run uses a skill that its tenant may no longer call. */
-function refuseSkills(
-  { steps, run, workflow }: RunReport,
-  allowed: readonly string[] | undefined,
-): Failure | undefined {
-  const names = workflow?.skills ?? steps.map(({ skill }) => skill.replace(/^.*:|@.*/g, ''));
-  return refuseUnlisted(names, allowed, run.tenant);
-}
-
-/** Calls `start` if the tenant's quotas allow it to execute a run's skills again. */
-const withinQuotas = <T>(
-  { caller: { tenant }, node, quotas }: ApiRequest,
-  run: RunReport,
-  start: () => Promise<Result<T>>,
-): Promise<Result<T>> =>
-  quotas.admit({ tenant, node }, async ({ skills }) => refuseSkills(run, skills) ?? start());
-
 /** The states that a run is in until an action takes effect. */
 const STATES_BEFORE: Readonly<Record<string, readonly string[]>> = {
   resume: ['paused'],
@@ -198,17 +184,6 @@ async function afterAction(
     if (hasChanged || polls === POLLS_MAX) return now;
     await sleep(realPorts.timers, POLL_MS);
   }
-}
-
-/** A retry starts work again, so the tenant's current quotas apply. They do not apply to a repeat, which starts nothing. */
-async function retryWithinQuotas(
-  request: ApiRequest,
-  run: RunReport,
-  post: (more?: object) => Promise<Result<unknown>>,
-): Promise<Result<unknown>> {
-  const repeated = request.idempotencyKey !== undefined && (await post({ isRepeatOnly: true }));
-  if (repeated && (repeated.ok || repeated.error.code !== 'RUN_CONFLICT')) return repeated;
-  return withinQuotas(request, run, () => post());
 }
 
 /** Defines an action on a run, or on its latest continuation. The response is the state afterwards. */
@@ -401,8 +376,8 @@ const OPERATIONS: readonly Operation[] = [
     ...runAction(
       'retry',
       'Retries a failed run from the point of failure.',
-      nothing,
-      ({ idempotencyKey }) => ({ idempotencyKey }),
+      Type.Object({ newCode: RUN_OPERATIONS.retry.options.newCode }, closed),
+      ({ body, idempotencyKey }) => ({ ...body, idempotencyKey }),
     ),
     takesIdempotencyKey: true,
   },
@@ -488,6 +463,7 @@ const OPERATIONS: readonly Operation[] = [
   ...ACTOR_ACCESS_OPERATIONS,
   ...RUN_STREAM_OPERATIONS,
   ...ACTOR_INSPECTION_OPERATIONS,
+  ...ACTOR_REPAIR_OPERATIONS,
   FAILED_TURNS,
   ...CLUSTER_OPERATIONS,
   TENANT_HEALTH,
@@ -508,6 +484,7 @@ const OPERATIONS: readonly Operation[] = [
   ...SKILL_OPERATIONS,
   ...TENANT_OPERATIONS,
   ...ERASURE_OPERATIONS,
+  ...JOB_OPERATIONS,
   ...DEPLOYMENT_OPERATIONS,
   LIST_REPLICAS,
   ...DEPENDENCY_OPERATIONS,

@@ -56,6 +56,7 @@ const POLICIES: Readonly<Record<Quota | TenantCapacity, PolicyOf>> = {
     return { name: 'runsPerSecond', limit: most, windowS, resetS: windowS };
   },
   'unfinished erasures': concurrent('erasuresAtOnce'),
+  'unfinished jobs': concurrent('jobsAtOnce'),
   // Waiting events start by themselves, so space may be released at any moment.
   'bytes of waiting events': (limit, nowMs) => ({
     ...stored('waitingEventBytes')(limit, nowMs),

@@ -1,10 +1,14 @@
 /**
- * Decides which control requests an API key may send from another machine. A route that is not
- * listed is refused, in particular every one that names a file on the node's machine.
+ * Decides which control requests an operator's or an admin's key may send from another machine. A route that is not
+ * listed is refused, in particular every one that names a file on the node's machine. Other keys use `tenant-commands/`.
  */
+
 import { type Failure, failure, type Plan, type Result, success } from '../../contracts/index.ts';
 import type { ControlRun } from '../control/client.ts';
+import { RUN_STREAM_PATH } from '../control/protocol.ts';
+import { repairOperationOf } from './actor-repairs.ts';
 import { hasRole, type Role } from './api-keys.ts';
+import { jobCallerOf } from './auth.ts';
 import type { Session } from './operation.ts';
 import { nameOf, refuseFile, refuseGrants, targetFor } from './tenant-runs.ts';
 
@@ -53,6 +57,7 @@ const ACCESS: Readonly<Record<string, Access>> = {
   'POST /v1/runs': admin('createRun'),
   'POST /v1/runs/:id/follow': admin(),
   'GET /v1/runs/:id/durability': admin(),
+  [`POST ${RUN_STREAM_PATH}`]: admin(),
   'POST /v1/runs/:id/query': admin(),
   ...Object.fromEntries(
     ['cancel', 'pause', 'resume', 'retry', 'signal', 'update', 'upgrade'].map((action) => [
@@ -60,6 +65,11 @@ const ACCESS: Readonly<Record<string, Access>> = {
       admin(`${action}Run`),
     ]),
   ),
+  'POST /v1/jobs': admin('createJob'),
+  'POST /v1/jobs/list': admin(),
+  'POST /v1/jobs/report': admin(),
+  'POST /v1/jobs/results': admin(),
+  'POST /v1/jobs/cancel': admin('cancelJob'),
   'GET /v1/schedules': admin(),
   'POST /v1/schedules/:name': admin('Schedule'),
   'POST /v1/triggers': admin(),
@@ -71,6 +81,8 @@ const ACCESS: Readonly<Record<string, Access>> = {
   'POST /v1/actor-queries/types': admin(),
   'POST /v1/actor-queries/active': admin(),
   'POST /v1/actor-queries/failures': admin(),
+  'POST /v1/actor-queries/failing': admin(),
+  'POST /v1/actor-repairs': admin('repairActor'),
   'POST /v1/actor-queries/list': admin(),
   'POST /v1/actor-queries/inspect': admin(),
   'GET /v1/config': admin(),
@@ -88,6 +100,7 @@ const QUERY_ROLES: Readonly<Record<string, Role>> = {
   logs: 'operator',
   ends: 'operator',
   runs: 'admin',
+  'run-statistics': 'admin',
   run: 'admin',
   recording: 'admin',
   budget: 'admin',
@@ -131,13 +144,16 @@ export function admit(
 ): Result<AdmittedRequest> {
   const { route, name, body } = request;
   const access = Object.hasOwn(ACCESS, route) ? ACCESS[route] : undefined;
-  const role = Object.hasOwn(ROLES_BY_KIND, route) ? roleOfKind(route, body?.kind) : access?.role;
+  const role = roleFor(route, body);
   if (!access || !role) return localOnly(route);
   const has = session.caller.role;
   if (!hasRole(has, role)) return failure('ROLE_MISSING', { role, has });
   // The body says which of `runSchedule`, `pauseSchedule` and `resumeSchedule` it is.
   const prefix = route === 'POST /v1/schedules/:name' ? String(body?.wish) : '';
-  const operation = access.operation && `${prefix}${access.operation}`;
+  const operation =
+    route === 'POST /v1/actor-repairs'
+      ? repairOperationOf(body?.repair)
+      : access.operation && `${prefix}${access.operation}`;
   const admitted = { operation, resource: resourceOf(request) };
   if (route === 'POST /v1/runs') {
     const run = withoutFiles(session, body as unknown as ControlRun);
@@ -149,11 +165,24 @@ export function admit(
       body: { ...run.value, by: nameOf(session.caller) },
     });
   }
+  if (route === 'POST /v1/jobs') {
+    const { caller } = session;
+    return success({
+      ...admitted,
+      body: { ...body, by: nameOf(caller), caller: jobCallerOf(caller) },
+    });
+  }
   const skill = { 'GET /v1/skills/:name': name, 'POST /v1/actors': String(body?.skill) }[route];
   if (skill !== undefined && refuseFile(skill)) return localOnly(skill);
   // A vote names its approver, and is signed. Any other `by` is only the client's claim.
   const isClaimed = AUDITED.has(route) || (body?.by !== undefined && access.operation !== 'vote');
   return success({ ...admitted, body: isClaimed ? { ...body, by: nameOf(session.caller) } : body });
+}
+
+/** Returns the role that may send a request for all tenants, if any may. */
+export function roleFor(route: string, body: ControlRequest['body']): Role | undefined {
+  if (Object.hasOwn(ROLES_BY_KIND, route)) return roleOfKind(route, body?.kind);
+  return isListed(route) ? ACCESS[route]?.role : undefined;
 }
 
 function roleOfKind(route: string, kind: unknown): Role | undefined {
@@ -168,8 +197,11 @@ function resourceOf({ route, name, body = {} }: ControlRequest): string {
     'POST /v1/tenants/:name/deployments': () => `${body.name}@${body.version}`,
     'POST /v1/tenants/:name/tools/pause': () => body.name,
     'POST /v1/tenants/:name/tools/resume': () => body.name,
+    'POST /v1/jobs': () => body.tenant ?? '*',
+    'POST /v1/jobs/cancel': () => body.id,
     'POST /v1/approvals': () => body.approval,
     'POST /v1/actors': () => `${body.skill}/${body.key}`,
+    'POST /v1/actor-repairs': () => `${body.kind}/${body.key}`,
     'POST /v1/config': () => Object.keys(Object(body.items)).join(' '),
   };
   return String(resources[route]?.() ?? name).slice(0, 600);

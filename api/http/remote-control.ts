@@ -1,7 +1,7 @@
 /** The operation through which `skein --url` sends its control requests to a node. */
-import { PassThrough } from 'node:stream';
+import { Readable } from 'node:stream';
 import Type from 'typebox';
-import { closed, failure, type Result, type SkeinError, success } from '../../contracts/index.ts';
+import { closed, failure, type Result, success } from '../../contracts/index.ts';
 import type { StandingAlert } from '../../runtime/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import { REMOTE_CONTROL_PATH } from '../control/protocol.ts';
@@ -9,11 +9,13 @@ import { coreRouteOf, routeOf } from '../control/route-table.ts';
 import { pathParameters } from '../control/routes/route.ts';
 import { checkBody } from '../control/socket.ts';
 import { alertsVisibleTo } from './alerts.ts';
-import { hasRole } from './api-keys.ts';
+import { hasRole, type Role } from './api-keys.ts';
 import { permit } from './auth.ts';
 import { linesVisibleTo } from './cluster-logs.ts';
+import { commandLines } from './command-lines.ts';
 import { EventData, INPUT_BYTES, type Operation, operation, type Session } from './operation.ts';
-import { admit, isListed } from './remote-access.ts';
+import { admit, type ControlRequest, isListed, roleFor } from './remote-access.ts';
+import { serveTenantCommand } from './tenant-commands/serve.ts';
 
 /** Only characters that URL parsing leaves as they are, so the node matches the same route. */
 const PATH = /^(\/(?!(\.|%2e){1,2}(\/|$))[\w.~!*'()%-]+)+$/i;
@@ -21,7 +23,7 @@ const PATH = /^(\/(?!(\.|%2e){1,2}(\/|$))[\w.~!*'()%-]+)+$/i;
 export const REMOTE_CONTROL: Operation = operation('sendCommand', {
   method: 'POST',
   path: REMOTE_CONTROL_PATH,
-  role: 'operator',
+  role: 'reader',
   status: 200,
   summary: 'Carries a request of the CLI. The format is private to the CLI of the same release.',
   maxBodyBytes: INPUT_BYTES,
@@ -49,25 +51,31 @@ export const REMOTE_CONTROL: Operation = operation('sendCommand', {
     const checked = checkBody(given, route.check);
     if (!checked.ok) return checked;
     const { name } = pathParameters(route, path);
-    const admitted = admit(request, { route: `${method} ${route.path}`, name, body: given });
+    const pattern = `${method} ${route.path}`;
+    if (isWithinTenant(request.caller.role, pattern, given)) {
+      const answer = await serveTenantCommand(pattern, { ...request, name, body: { ...given } });
+      if (!answer.ok || answer.value instanceof EventData) return answer;
+      return success(new EventData(Readable.from([JSON.stringify({ value: answer.value })])));
+    }
+    const admitted = admit(request, { route: pattern, name, body: given });
     if (!admitted.ok) return admitted;
     const { operation: action, implied, resource, body } = admitted.value;
     for (const each of [action, implied]) {
       const permitted = each === undefined ? undefined : await permit(request, each, resource);
       if (permitted?.ok === false) return permitted;
     }
-    const lines = new PassThrough({ objectMode: true });
-    const write = (line: object): void => void lines.write(JSON.stringify(line));
-    const answered = route.isLines
-      ? request.node.lines(path, body ?? {}, write, { signal: request.signal })
-      : forward(request, { route: route.path, path }, body, write);
-    void answered.then((result) => {
-      if (!result.ok) write({ error: forRemoteClient(result.error) });
-      lines.end();
-    });
-    return success(new EventData(lines));
+    const lines = commandLines((write) =>
+      route.isLines
+        ? request.node.lines(path, body ?? {}, write, { signal: request.signal })
+        : forward(request, { route: route.path, path }, body, write),
+    );
+    return success(lines);
   },
 });
+
+/** An operator manages the nodes of all tenants, and has a runner's rights over the work of its own. */
+const isWithinTenant = (role: Role, route: string, body: ControlRequest['body']): boolean =>
+  role === 'operator' ? roleFor(route, body) === 'admin' : role !== 'admin';
 
 function isWellFormed(path: string): boolean {
   try {
@@ -94,9 +102,3 @@ async function forward(
   write({ value });
   return answer;
 }
-
-/** A command that gets NODE_UNREACHABLE falls back to its own data directory. */
-const forRemoteClient = (error: SkeinError): SkeinError =>
-  error.code === 'NODE_UNREACHABLE'
-    ? failure('NODE_AWAY', { reason: 'the node behind this URL is not running' }).error
-    : error;

@@ -173,6 +173,7 @@ export function createRouter(options: RouterOptions): Router {
       dataDir,
       signal,
       callerTrace,
+      subject: session.subject,
       query,
       body,
       idempotencyKey,
@@ -185,6 +186,7 @@ export function createRouter(options: RouterOptions): Router {
         if (session.subject && isRunId(on)) session.subject['skein.run'] = on;
         return permit(session, operation, on);
       },
+      inTurn: (work) => costly.take(caller.tenant, work),
       deferPermit: (implied) => {
         onPolicyCheck();
         return [id, ...implied];

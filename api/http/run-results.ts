@@ -6,7 +6,7 @@ import { realPorts } from '../../host/index.ts';
 import type { RunReport, RunSummary, StreamPage } from '../../runs/index.ts';
 import { RUN_STREAM_PATH } from '../control/protocol.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
-import { RunSummarySchema, ThrownValueSchema, viewOf } from './run-views.ts';
+import { RunSummarySchema, StackSchema, ThrownValueSchema, viewOf } from './run-views.ts';
 import { awaitedRun, isFinished, runIdFor, WaitSchema } from './tenant-runs.ts';
 
 /** A poll cannot be cancelled, so it is short. */
@@ -22,7 +22,13 @@ const RunResultSchema = Type.Object(
     output: Type.Optional(Type.Unknown({ description: 'Present if the run succeeded.' })),
     error: Type.Optional(
       Type.Object(
-        { code: Type.String(), detail: Type.String(), thrownValue: ThrownValueSchema },
+        {
+          code: Type.String(),
+          detail: Type.String(),
+          stack: StackSchema,
+          thrownValue: ThrownValueSchema,
+          correlationId: Type.Optional(RunSummarySchema.properties.correlationId),
+        },
         { ...closed, description: 'Present if the run failed.' },
       ),
     ),
@@ -35,8 +41,13 @@ export type RunResultView = Static<typeof RunResultSchema>;
 function resultOf(report: RunReport): RunResultView {
   const run = report.run.runId;
   if (!isFinished(report)) return { run, isFinished: false };
-  const { output, error } = viewOf(report);
-  if (error) return { run, isFinished: true, error: { ...error, thrownValue: report.thrown } };
+  const { output, error, correlationId } = viewOf(report);
+  if (error)
+    return {
+      run,
+      isFinished: true,
+      error: { ...error, thrownValue: report.thrown, correlationId },
+    };
   // A run that is being retried has no outcome, although its row may still say that it has failed.
   return { run, isFinished: output !== undefined, output };
 }

@@ -1,70 +1,23 @@
 /** The operations that list and count a tenant's runs. Both take the same filters. */
 
 import Type, { type Static } from 'typebox';
-import { closed, failure, type Result, success } from '../../contracts/index.ts';
+import { closed, failure, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import {
   BUCKETS_MAX,
   percentileOf,
   type RunOrder,
-  type RunSelection,
   type RunSummary,
   type RunTotals,
   sumTotals,
+  withPlainStates,
 } from '../../runs/index.ts';
-import { byIndexedName } from '../../runtime/index.ts';
 import { type Operation, operation } from './operation.ts';
 import { CursorSchema, cursorOf, pageStartOf } from './run-cursors.ts';
-import { ListedRunSchema, listedRunOf, RunSummarySchema } from './run-views.ts';
-import { timeRangeOf } from './time-range.ts';
+import { FILTER_PARAMETERS, selectionOf } from './run-filter.ts';
+import { ListedRunSchema, listedRunOf } from './run-views.ts';
 
-/** The second form is that of a value with several lines. */
-const label = Type.Union(
-  [
-    Type.String({ pattern: '^[^=]+=.*$', maxLength: 320 }),
-    Type.String({ pattern: '^[^=]+=', maxLength: 320 }),
-  ],
-  { examples: ['team=a'], takes: 'name=value, of up to 320 characters' },
-);
 const time = (description: string) => Type.String({ format: 'date-time', description });
-const flag = (description: string) => Type.Optional(Type.Literal('true', { description }));
-
-const Filters = Type.Object({
-  state: Type.Optional(RunSummarySchema.properties.state),
-  workflow: Type.Optional(
-    Type.String({
-      maxLength: 200,
-      description: 'The name of a workflow, or `*part*` to match part of it.',
-    }),
-  ),
-  plan: Type.Optional(Type.String({ maxLength: 200, description: 'An alias of `workflow`.' })),
-  skill: Type.Optional(Type.String({ maxLength: 200 })),
-  code: Type.Optional(
-    Type.String({
-      maxLength: 64,
-      description: 'The error code with which the run failed, in upper or lower case.',
-    }),
-  ),
-  idPrefix: Type.Optional(
-    Type.String({
-      pattern: '^(run-)?[0-9a-f]{1,16}$',
-      description: 'The start of the run ID, with or without `run-`.',
-      examples: ['run-8471ce'],
-    }),
-  ),
-  label: Type.Optional(label),
-  labels: Type.Optional(
-    Type.Array(label, {
-      maxItems: 8,
-      description: 'Repeat the parameter for each label that a run must have.',
-    }),
-  ),
-  since: Type.Optional(time('Selects runs that started at or after this time.')),
-  until: Type.Optional(time('Selects runs that started before this time.')),
-  withoutExperiments: flag('Excludes runs started by chaos experiments or to score skills.'),
-  withoutCancelled: flag('Excludes cancelled runs, whose state is `failed`.'),
-});
-
 const count = (example: number, description?: string) =>
   Type.Integer({ minimum: 0, examples: [example], ...(description ? { description } : {}) });
 const percentile = (example: number) => Type.Number({ examples: [example] });
@@ -131,27 +84,6 @@ export type RunStatisticsView = Static<typeof StatisticsSchema>;
 const invalid = (name: string, found: string, expected: string) =>
   failure('ARGUMENT_INVALID', { argument: `query/${name}`, found, expected });
 
-/** Fails with ARGUMENT_INVALID if the time range is empty. */
-function selectionOf(filters: Static<typeof Filters>, tenant: string): Result<RunSelection> {
-  const named = byIndexedName(filters);
-  if (!named.ok) return named;
-  const { since, until, code, idPrefix, withoutExperiments, withoutCancelled, ...others } =
-    named.value;
-  const range = timeRangeOf(since, until);
-  if (!range.ok) return range;
-  const { sinceMs = -Infinity, untilMs = Infinity } = range.value;
-  if (untilMs <= sinceMs) return invalid('until', String(until), `a time after ${since}`);
-  return success({
-    ...others,
-    tenant,
-    ...range.value,
-    ...(code === undefined ? {} : { code: code.toUpperCase() }),
-    ...(idPrefix === undefined ? {} : { prefix: idPrefix.replace(/^(run-)?/, 'run-') }),
-    ...(withoutExperiments ? { withoutExperiments: true } : {}),
-    ...(withoutCancelled ? { withoutCancelled: true } : {}),
-  });
-}
-
 function totalsOf(found: RunTotals): RunTotalsView {
   const {
     running = 0,
@@ -178,7 +110,7 @@ const listRuns = operation('listRuns', {
   summary: 'Lists runs, by default newest first.',
   query: Type.Object(
     {
-      ...Filters.properties,
+      ...FILTER_PARAMETERS,
       order: Type.Optional(
         Type.Unsafe<RunOrder>({
           type: 'string',
@@ -202,14 +134,14 @@ const listRuns = operation('listRuns', {
     closed,
   ),
   handle: async ({ caller, node, query: { cursor, limit = 20, order = 'newest', ...filters } }) => {
-    const selection = selectionOf(filters, caller.tenant);
+    const selection = selectionOf(filters, caller);
     if (!selection.ok) return selection;
     const pageStart = pageStartOf(cursor, order);
     if (!pageStart.ok) return pageStart;
     const { skipped, ...start } = pageStart.value;
     const found = await node.post<readonly RunSummary[]>('/v1/queries', {
       kind: 'runs',
-      ...selection.value,
+      ...withPlainStates(selection.value),
       ...start,
       order,
       withLabels: true,
@@ -218,7 +150,11 @@ const listRuns = operation('listRuns', {
     if (!found.ok) return found;
     const page = found.value.slice(skipped, skipped + limit);
     const last = found.value.length > skipped + limit ? page.at(-1) : undefined;
-    return success({ runs: page.map(listedRunOf), next: last ? cursorOf(last, order) : null });
+    const runs = page.map((run) => ({
+      ...listedRunOf(run),
+      ...(filters.allTenants && { tenant: run.tenant }),
+    }));
+    return success({ runs, next: last ? cursorOf(last, order) : null });
   },
 });
 
@@ -230,7 +166,7 @@ const getRunStatistics = operation('getRunStatistics', {
   summary: 'Counts runs by state and error code, with latency percentiles, in total and over time.',
   query: Type.Object(
     {
-      ...Filters.properties,
+      ...FILTER_PARAMETERS,
       bucketMs: Type.Optional(
         Type.Integer({
           minimum: 1_000,
@@ -248,7 +184,7 @@ const getRunStatistics = operation('getRunStatistics', {
   ),
   answer: StatisticsSchema,
   handle: async ({ caller, node, query: { bucketMs, by, ...filters } }) => {
-    const selection = selectionOf(filters, caller.tenant);
+    const selection = selectionOf(filters, caller);
     if (!selection.ok) return selection;
     if (bucketMs !== undefined && filters.since === undefined)
       return invalid('since', 'nothing', 'a time, because `bucketMs` is given');
@@ -259,7 +195,7 @@ const getRunStatistics = operation('getRunStatistics', {
       selection.value;
     const found = await node.post<readonly RunTotals[]>('/v1/queries', {
       kind: 'run-statistics',
-      ...selection.value,
+      ...withPlainStates(selection.value),
       ...(bucketMs === undefined ? {} : { untilMs, bucketMs }),
       ...(by && { by: 'plan' }),
     });

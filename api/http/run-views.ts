@@ -69,7 +69,18 @@ export const ThrownValueSchema = Type.Optional(
   }),
 );
 
-export const ListedRunSchema = object({ ...summary, callerId, labels: Type.Record(text, text) });
+export const StackSchema = Type.Optional(
+  Type.String({
+    description: "Where its sandboxed code or its tenant's own tool threw, with source positions.",
+  }),
+);
+
+export const ListedRunSchema = object({
+  ...summary,
+  callerId,
+  labels: Type.Record(text, text),
+  tenant: Type.Optional(Type.String({ description: 'Only with `allTenants`.' })),
+});
 
 const UsageSchema = object({
   cpuMs: Type.Number(),
@@ -188,9 +199,7 @@ export const RunSchema = object({
       {
         code: text,
         detail: text,
-        stack: Type.Optional(
-          Type.String({ description: 'Where its sandboxed code threw, with source positions.' }),
-        ),
+        stack: StackSchema,
       },
       'Set if the run failed or exhausted its budget.',
     ),

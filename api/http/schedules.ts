@@ -4,13 +4,13 @@ import Type, { type Static } from 'typebox';
 import { closed, newRunId, type Result, success } from '../../contracts/index.ts';
 import { PageSchema, ScheduleDefinitionSchema } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
-import type { ScheduleView } from '../../runs/index.ts';
+import { refuseUnlisted, type ScheduleView } from '../../runs/index.ts';
 import type { AnyScheduleView } from '../../runtime/index.ts';
 import { type Caller, hasRole } from './api-keys.ts';
 import { type Operation, operation, type Session } from './operation.ts';
 import { withStartAdvice } from './repeat-advice.ts';
 import { RunSummarySchema } from './run-views.ts';
-import { nameOf, refuseUnlisted, runIdFor, tenantRun } from './tenant-runs.ts';
+import { nameOf, runIdFor, tenantRun } from './tenant-runs.ts';
 import { askTriggers, changeTriggers, NextPageSchema } from './triggers.ts';
 
 const time = Type.String({ format: 'date-time' });

@@ -8,9 +8,13 @@ import {
   CALLER_ID_LABEL,
   CALLER_ID_RULE,
   closed,
+  EVENT_LABEL,
+  FAILED_TENANT_LABEL,
   type Failure,
   failure,
+  HANDLES_FAILURE_LABEL,
   isCallerId,
+  isFailureEvent,
   isRunId,
   type Json,
   type Plan,
@@ -44,6 +48,7 @@ import {
 } from '../control/run-start.ts';
 import type { Caller } from './api-keys.ts';
 import { apiCallOf, permit } from './auth.ts';
+import { contextOf } from './caller-context.ts';
 import { heldRequestsOf } from './held-requests.ts';
 import type { Quotas } from './quotas.ts';
 import { failedStart, namingRun, runContinues } from './repeat-advice.ts';
@@ -143,6 +148,8 @@ export interface RunRequest {
   readonly labels?: Readonly<Record<string, string>>;
   /** An ISO 8601 time. A run that is still queued then fails with RUN_EXPIRED, without having executed anything. */
   readonly startBy?: string;
+  /** Texts about the caller, which tools receive as `callerContext`. The run's code can neither read nor change them. */
+  readonly context?: Readonly<Record<string, string>>;
 }
 
 interface StartRequest extends TenantAccess {
@@ -156,6 +163,7 @@ interface StartRequest extends TenantAccess {
   readonly target?: ControlRun['target'];
   readonly origin?: ControlRun['origin'];
   readonly callerTrace?: ControlRun['callerTrace'];
+  readonly subject?: Record<string, string> | undefined;
   readonly signal: AbortSignal;
   /** Receives the run's events until the client disconnects. */
   readonly onEvent?: (event: RunEvent) => void;
@@ -197,7 +205,18 @@ async function startAndWait(args: StartRequest, withReport: boolean): Promise<Re
   const started = await startThrough(node, request.value, { signal, admit, onEvent });
   if (!started.ok) return refusalOf(args, started.error);
   const { runId, leftMs } = started.value;
+  // A repeated start is in another trace than its run, to which only this attribute leads.
+  if (args.subject) args.subject['skein.run'] = runId;
   return success({ ...started.value, runId: await waitForRun(args, runId, leftMs) });
+}
+
+/** With these labels, a run would pass for the handler of a failure event. */
+function refuseFailureLabels(labels: RunRequest['labels'] = {}): Failure | undefined {
+  const found = isFailureEvent(labels[EVENT_LABEL] ?? '')
+    ? EVENT_LABEL
+    : [FAILED_TENANT_LABEL, HANDLES_FAILURE_LABEL].find((label) => label in labels);
+  const expected = 'another name, because Skein sets this label itself';
+  return found ? failure('ARGUMENT_INVALID', { argument: 'labels', found, expected }) : undefined;
 }
 
 const callsOf = ({ caller, operations = [] }: StartRequest): readonly ApiCall[] =>
@@ -206,12 +225,17 @@ const callsOf = ({ caller, operations = [] }: StartRequest): readonly ApiCall[] 
 /** Fails with ARGUMENT_INVALID, or as `targetFor` does. */
 function runStartOf(args: StartRequest, withReport: boolean): Result<RunStart> {
   const { caller, body, quotas, origin, callerTrace, idempotencyKey } = args;
-  const target = refuseCallerId(body) ?? (args.target ? success(args.target) : targetFor(args));
+  const target =
+    refuseCallerId(body) ??
+    refuseFailureLabels(body.labels) ??
+    (args.target ? success(args.target) : targetFor(args));
   if (!target.ok) return target;
   const once = onceOf(args);
   if (!once.ok) return once;
   const deadline = readStartBy(body.startBy);
   if (!deadline.ok) return deadline;
+  const context = contextOf(caller, body.context);
+  if (!context.ok) return context;
   const named = once.value && body.id !== undefined && { [CALLER_ID_LABEL]: body.id };
   return success({
     start: { calls: callsOf(args), once: once.value, waitMs: args.query.waitMs ?? 0, withReport },
@@ -222,6 +246,7 @@ function runStartOf(args: StartRequest, withReport: boolean): Result<RunStart> {
     ...(body.key !== undefined && { key: body.key, idempotencyKey, by: nameOf(caller) }),
     ...(body.signal && { signal: body.signal as ControlRun['signal'] }),
     ...deadline.value,
+    ...context.value,
     ...(origin ? { origin } : {}),
     ...(callerTrace ? { callerTrace } : {}),
     ...(body.input === undefined ? {} : { input: body.input as Json }),
@@ -321,18 +346,6 @@ export async function skillsOf({
   const found = await node.get<readonly SkillManifest[]>('/v1/skills');
   if (!found.ok) return found;
   return success(found.value.filter(({ name }) => mayCall(terms.value, name)));
-}
-
-/** Fails with CAPABILITY_DENIED if one of `names` is not among the skills that a tenant may call. */
-export function refuseUnlisted(
-  names: readonly string[],
-  allowed: readonly string[] | undefined,
-  tenant: string,
-): Failure | undefined {
-  const refused = allowed && names.find((name) => !allowed.includes(name));
-  if (refused === undefined) return undefined;
-  const reason = `the skill is not among the \`skills\` that tenants.yaml allows for tenant ${tenant}`;
-  return failure('CAPABILITY_DENIED', { capability: `skill ${refused}`, reason });
 }
 
 /**

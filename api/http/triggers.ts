@@ -1,4 +1,5 @@
 /** The operations on a tenant's events and webhooks. */
+
 import Type, { type Static } from 'typebox';
 import {
   closed,
@@ -7,10 +8,16 @@ import {
   type Result,
   withCallerTrace,
 } from '../../contracts/index.ts';
-import { EventSchema, PageSchema, WebhookDefinitionSchema } from '../../contracts/schemas.ts';
+import {
+  CallerContextSchema,
+  EventSchema,
+  PageSchema,
+  WebhookDefinitionSchema,
+} from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
 import type { TriggerRequest } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
+import { contextOf } from './caller-context.ts';
 import { isUnknownToNode } from './earlier-nodes.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
 
@@ -87,17 +94,27 @@ export const TRIGGER_OPERATIONS: readonly Operation[] = [
     status: 200,
     summary: 'Starts every deployed workflow that subscribes to an event, once for each event ID.',
     body: Type.Object(
-      { ...EventSchema.properties, id: Type.Optional(EventSchema.properties.id) },
+      {
+        ...EventSchema.properties,
+        id: Type.Optional(EventSchema.properties.id),
+        context: Type.Optional(CallerContextSchema),
+      },
       closed,
     ),
     maxBodyBytes: 2 * LIMITS.eventPayloadBytes,
     bodyAdvice: 'a smaller payload',
     takesIdempotencyKey: true,
     answer: PublishedSchema,
-    handle: (request) => {
+    handle: async (request) => {
       const { body, caller, idempotencyKey } = request;
+      const context = contextOf(caller, body.context);
+      if (!context.ok) return context;
       const id = body.id ?? idempotencyKey ?? newCorrelationId(realPorts.random);
-      const publish = { kind: 'publish', tenant: caller.tenant, event: { ...body, id } } as const;
+      const publish = {
+        kind: 'publish',
+        tenant: caller.tenant,
+        event: { ...body, ...context.value, id },
+      } as const;
       return withCallerTrace(request.callerTrace, (traced) =>
         changeTriggers(request, { ...publish, ...traced }),
       );

@@ -36,7 +36,9 @@ const WholeTraceSchema = Type.Object(
   {
     traceId: Type.String({ description: 'The ID under which a tracing backend has the trace.' }),
     parts: Type.Array(PartSchema),
-    isTruncated: Type.Boolean({ description: 'The trace has more runs than these, the oldest.' }),
+    isTruncated: Type.Boolean({
+      description: 'A limit was reached, so the trace may have further parts.',
+    }),
   },
   closed,
 );

@@ -12,12 +12,13 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
+import { shownStateOf, withPlainStates } from '../../runs/history/run-states.ts';
 import type { WholeTrace } from '../../runtime/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { exportedTraceIdOf, partKindOf } from '../../telemetry/span-attributes.ts';
-import { partsOfTrace } from '../../telemetry/trace-parts.ts';
+import { partNameOf, partsOfTrace } from '../../telemetry/trace-parts.ts';
 import { firstFailure, runIn, timeBreakdown } from '../../telemetry/trace-summary.ts';
-import { inState, outcomeText, shownStateOf } from '../runs/run-states.ts';
+import { outcomeText } from '../runs/run-states.ts';
 import { askJournals, warnOfMissingNodes } from '../shared/ask-node.ts';
 import { readStdin } from '../shared/input.ts';
 import { warnOfDeadMembers } from '../shared/missing-nodes.ts';
@@ -38,7 +39,7 @@ import { clientOf, withNodeNames } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
 import { asTraceId, pastedId } from './pasted-id.ts';
 import { summarise, waterfall, workLines } from './waterfall.ts';
-import { partSummary, showWholeTrace } from './whole-trace.ts';
+import { partSummary, showWholeTrace, troubleElsewhere } from './whole-trace.ts';
 
 export interface TraceOptions extends GlobalOptions {
   /** Shows every span, including internal ones. */
@@ -71,9 +72,12 @@ export async function traceCommand(wanted: string, options: TraceOptions): Promi
     return 0;
   }
   const named = await withNodeNames(spans, options.data);
-  const isBrief = options.explain && runIn(named);
-  if (isBrief) for (const sentence of explanation(named)) printLine(wrap(sentence, 0));
-  else showTrace(named, options.all);
+  const isBrief = options.explain && (root || runIn(named));
+  if (isBrief) {
+    const own = runIn(named) ? explanation(named) : turnExplanation(named);
+    const others = whole ? troubleElsewhere(whole, first.traceId) : [];
+    for (const sentence of [...own, ...others]) printLine(wrap(sentence, 0));
+  } else showTrace(named, options.all);
   const hasMore = parts.some(
     ({ span, linkedTrace }) =>
       span.traceId !== first.traceId ||
@@ -166,8 +170,29 @@ function explanation(spans: readonly SpanRecord[]): readonly string[] {
     ...(causes.length > 0 ? [`Time spent: ${causes.join('; ')}.`] : []),
     failed
       ? `First failure, after ${when}: ${failed.name}${of}: ${red(printable(failed.error ?? ''))}`
-      : 'Nothing failed.',
+      : 'Nothing failed in this run.',
     ...faultsMeanwhile(spans),
+  ];
+}
+
+/** Summarises how the turns of one correlation ID ended, or else its request. */
+function turnExplanation(spans: readonly SpanRecord[]): readonly string[] {
+  const parts = spans.filter(partKindOf);
+  const part = parts.find((span) => partKindOf(span) === 'turn') ?? (parts[0] as SpanRecord);
+  const { error, attributes, startMs, endMs } = part;
+  const what = `The ${partKindOf(part)} ${printable(partNameOf(part))}`;
+  const took = formatDuration(endMs - startMs);
+  const failed = error === null ? parts.find((span) => span.error !== null) : undefined;
+  const code = attributes['skein.error'] ?? 'an error';
+  return [
+    error === null
+      ? `${what} succeeded after ${took}.`
+      : `${what} failed with ${code} after ${took}: ${red(printable(error))}`,
+    ...(failed
+      ? [
+          `The ${partKindOf(failed)} ${printable(partNameOf(failed))} failed: ${red(printable(failed.error ?? ''))}`,
+        ]
+      : []),
   ];
 }
 
@@ -279,7 +304,7 @@ export async function tracesCommand(options: TracesOptions): Promise<number> {
   const { data, json, errors, slow, skill, since, until, limit } = options;
   const atMs = realPorts.clock.wallMs();
   const filter = {
-    ...(errors ? inState('failed') : {}),
+    ...(errors ? withPlainStates({ states: ['failed'] }) : {}),
     ...(skill === undefined ? {} : { skill }),
     ...(since === undefined ? {} : { sinceMs: since }),
     ...(until === undefined ? {} : { untilMs: until }),

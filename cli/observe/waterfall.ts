@@ -2,6 +2,7 @@
 import stringWidth from 'fast-string-width';
 import { printable } from '../../contracts/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
+import { callerOf } from '../../telemetry/span-attributes.ts';
 import {
   childrenIn,
   extentOf,
@@ -21,14 +22,14 @@ const SPANS_MAX = 400;
 
 export interface TraceSummary {
   readonly spans: number;
-  /** Spans whose parent is missing. A complete trace has none. */
+  /** Spans whose parent is missing, unless that is a caller's span. A complete trace has none. */
   readonly orphans: number;
 }
 
 export function summarise(spans: readonly SpanRecord[]): TraceSummary {
   const known = new Set(spans.map((span) => span.spanId));
   const orphans = spans.filter(
-    ({ parentSpanId }) => parentSpanId !== null && !known.has(parentSpanId),
+    (span) => span.parentSpanId !== null && !known.has(span.parentSpanId) && !callerOf(span),
   );
   return { spans: spans.length, orphans: orphans.length };
 }

@@ -1,6 +1,7 @@
 /** Shows everything in a trace: its runs, actor turns and requests. */
 import { DEFAULT_TENANT, printable } from '../../contracts/index.ts';
 import type { WholeTrace } from '../../runtime/index.ts';
+import type { SpanRecord } from '../../telemetry/index.ts';
 import { partsOfTrace, type TracePart } from '../../telemetry/trace-parts.ts';
 import { extentOf } from '../../telemetry/trace-summary.ts';
 import { bold, dim, printLine, red, wrap } from '../shared/output.ts';
@@ -10,6 +11,25 @@ import { LABEL_COLUMNS, TIME_COLUMNS, timeCells } from './waterfall.ts';
 const PARTS_MAX = 100;
 const DEPTH_MAX = 8;
 const ERROR_LENGTH = 400;
+const INCOMPLETE = 'The trace is large, so some of its runs, turns or requests may be missing.';
+
+const errorOf = ({ error, attributes }: SpanRecord): string | null =>
+  error && printable(`${attributes['skein.error']}: ${error}`).slice(0, ERROR_LENGTH);
+
+/** Summarises the parts of a trace other than those with this correlation ID. It is empty if all is well. */
+export function troubleElsewhere(
+  { spans, isTruncated }: WholeTrace,
+  correlationId: string,
+): readonly string[] {
+  const [first] = partsOfTrace(spans)
+    .filter(({ span }) => span.error !== null && span.traceId !== correlationId)
+    .toSorted((a, b) => a.span.endMs - b.span.endMs);
+  const failed = first && [
+    `First failure elsewhere in the trace: ${first.kind} ${printable(first.name)}: ${red(errorOf(first.span) ?? '')}`,
+    `To inspect it: skein trace ${first.span.traceId}`,
+  ];
+  return [...(failed ?? []), ...(isTruncated ? [INCOMPLETE] : [])];
+}
 
 /** The JSON of a part. */
 export const partSummary = ({ kind, name, depth, linkedTrace, span }: TracePart) => ({
@@ -31,9 +51,9 @@ export function showWholeTrace({ traceId, spans, isTruncated }: WholeTrace): voi
   const hasTenants = new Set(parts.map(({ span }) => span.attributes['skein.tenant'])).size > 1;
   const rowsOf = ({ kind, name, depth, linkedTrace, span }: TracePart): readonly Row[] => {
     const indent = ' '.repeat(2 * Math.min(depth, DEPTH_MAX));
-    const { 'skein.run': run, 'skein.error': code, 'skein.open': isOpen } = span.attributes;
+    const { 'skein.run': run, 'skein.open': isOpen } = span.attributes;
     const label = truncate(`${indent}${kind} ${printable(name)}`, LABEL_COLUMNS);
-    const error = span.error && printable(`${code}: ${span.error}`).slice(0, ERROR_LENGTH);
+    const error = errorOf(span);
     const why = error ? wrap(error, indent.length + 2).split('\n') : [];
     const owner = hasTenants && `tenant ${span.attributes['skein.tenant'] ?? DEFAULT_TENANT}`;
     const facts = [run, owner].filter(Boolean);
@@ -49,6 +69,6 @@ export function showWholeTrace({ traceId, spans, isTruncated }: WholeTrace): voi
   const layout = { gap: 1, right: [1], widths: [LABEL_COLUMNS, TIME_COLUMNS] };
   for (const line of table(rows, layout)) printLine(line);
   if (parts.length > PARTS_MAX)
-    printLine(dim(`… ${parts.length - PARTS_MAX} more; use --json to see all`));
-  if (isTruncated) printLine(dim('The trace has more runs than these, which are its oldest.'));
+    printLine(dim(`… ${parts.length - PARTS_MAX} more; use --json to see them`));
+  if (isTruncated) printLine(dim(INCOMPLETE));
 }

@@ -1,26 +1,15 @@
 /** Declares the commands that start, inspect, control and replay runs. */
+
 import { existsSync } from 'node:fs';
 import { Option } from 'commander';
 import { flagOf } from '../../contracts/config/settings.ts';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
-import {
-  addSettings,
-  labelFilters,
-  oneChoice,
-  oneValue,
-  RULES,
-  runLabels,
-  timeSince,
-  timeSpan,
-  wholeNumber,
-} from '../shared/flags.ts';
+import { addSettings, oneValue, RULES, runLabels, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { PlanOptions } from './plan.ts';
 import type { ForkOptions, ReplayRunOptions } from './replay.ts';
 import type { RunOptions } from './run.ts';
-import type { RunAction, RunActionOptions } from './run-actions.ts';
-import type { SelectionOptions } from './run-selection.ts';
-import type { RunsOptions } from './runs.ts';
+import { addRuns } from './runs-commands.ts';
 import type { SchedulesOptions } from './schedules.ts';
 import type { SimulateOptions } from './simulate.ts';
 
@@ -92,162 +81,6 @@ function addRun(program: CliCommand): void {
       return (await import('./run.ts')).runCommand(target, files, options);
     },
   );
-}
-
-/** The filters of `skein runs` that also select the runs of a bulk action. */
-const RUN_FILTERS = [
-  '--limit',
-  '--state',
-  '--workflow',
-  '--skill',
-  '--label',
-  '--since',
-  '--until',
-  '--min-duration',
-];
-
-function addRuns(program: CliCommand): void {
-  const commands = () => import('./runs.ts');
-  const runs: CliCommand = program
-    .add('runs', 'List, inspect and control runs')
-    .remote()
-    .helpGroup(HELP_GROUPS.runs)
-    .example('skein runs --state failed --since 1h')
-    .runArgument(
-      '[ids...]',
-      "show these runs, by run ID, caller's ID or correlation ID",
-      (text) => text === 'ls' || text === 'list',
-    )
-    .addOption(
-      new Option('--limit <n>', 'maximum number of runs')
-        .default(20, '20 in a list')
-        .argParser(wholeNumber(1, 1_000)),
-    )
-    .addOption(
-      oneChoice('--state <state>', 'filter by state', [
-        'running',
-        'interrupted',
-        'waiting',
-        'paused',
-        'succeeded',
-        'failed',
-        'cancelled',
-      ]),
-    )
-    .option('--workflow <name>', 'filter by workflow', oneValue)
-    .formerly('--plan')
-    .option('--skill <name>', 'filter by a skill that the run uses', oneValue)
-    .option('--label <key=value>', 'filter by label; repeat it to require several', labelFilters)
-    .option('--tenant <name>', 'filter by tenant', oneValue)
-    .option(
-      '--since <time>',
-      'started after: a duration ago (12h) or a timestamp (2027-01-31T12:00)',
-      timeSince,
-    )
-    .option('--until <time>', 'started before: a duration ago (5m) or a timestamp', timeSince)
-    .option('--min-duration <time>', 'only runs that have taken longer than this', timeSpan)
-    .formerly('--longer')
-    .option('--cursor <cursor>', 'list the next page, with the cursor that the last one printed')
-    .notWith('ids', [...RUN_FILTERS, '--cursor'])
-    .handle(async (options: RunsOptions, ids: readonly string[]) => {
-      const { runsCommand, showRuns } = await commands();
-      const subcommands = runs.commands.map((command) => command.name());
-      // Other commands list with `ls`, so this one accepts it too.
-      const isList = ['', 'ls', 'list'].includes(ids.join(' '));
-      return isList ? runsCommand(options) : showRuns(ids, subcommands, options);
-    });
-  const one = (name: string, description: string): CliCommand =>
-    runs
-      .add(name, description)
-      .inherits('--tenant')
-      .runArgument('<id>', "run ID, caller's ID or correlation ID");
-  one('show', 'Show the state, steps and errors of a run')
-    .example(`skein runs show RUN_ID`)
-    .option('--picture <file.svg>', 'also draw the run as an SVG graph')
-    .option('--step <id>', 'show the input and output of each call of this step')
-    .notWith('--step', ['--picture'])
-    .handle(async (options: GlobalOptions & { picture?: string; step?: string }, id: string) =>
-      options.step === undefined
-        ? (await commands()).showCommand(id, options)
-        : (await import('./step-calls.ts')).callsCommand(id, options.step, options),
-    );
-  one('follow', "Stream a run's progress and print its result")
-    .example(`skein runs follow RUN_ID`)
-    .option('--out <file>', 'write the result to a file')
-    .option('--quiet', 'print only the result or the error')
-    .handle(async (options, id: string) => (await commands()).followCommand(id, options));
-  const apply = (action: RunAction) => async (options: RunActionOptions, ids: readonly string[]) =>
-    (await import('./run-actions.ts')).runActionCommand(action, ids, options);
-  const some = (name: string, description: string, argument = '<ids...>'): CliCommand =>
-    runs
-      .add(name, description)
-      .inherits('--tenant')
-      .runArgument(argument, "run IDs, callers' IDs or correlation IDs");
-  some('cancel', 'Cancel runs and their active calls')
-    .example(`skein runs cancel RUN_ID`)
-    .handle(apply('cancel'));
-  some('pause', 'Pause runs until they are resumed, even across restarts')
-    .example(`skein runs pause RUN_ID`)
-    .handle(apply('pause'));
-  some('resume', 'Resume paused runs').example(`skein runs resume RUN_ID`).handle(apply('resume'));
-  one('signal', 'Send a signal to a run')
-    .example(`skein runs signal RUN_ID paid '{"amount":42}'`)
-    .argument('<name>', 'signal name')
-    .argument('[value]', 'payload as JSON, @file, or - for standard input')
-    .option('--idempotency-key <key>', 'send the signal once, however often this key is repeated')
-    .handle(async (options, id: string, name: string, value?: string) =>
-      (await import('./messages.ts')).signalCommand(id, name, value, options),
-    );
-  one('update', 'Call a handler of a workflow and print its reply')
-    .example(`skein runs update RUN_ID add '"tea"'`)
-    .argument('<name>', 'name that the workflow passed to ctx.on')
-    .argument('[value]', 'payload as JSON, @file, or - for standard input')
-    .option('--idempotency-key <key>', 'handle the update once; a repeat prints the first reply')
-    .option('--timeout <time>', 'how long to wait for the reply (default: 30s)', timeSpan)
-    .handle(async (options, id: string, name: string, value?: string) =>
-      (await import('./messages.ts')).updateCommand(id, name, value, options),
-    );
-  one('query', "Read a workflow's state through one of its queries")
-    .example(`skein runs query RUN_ID progress`)
-    .argument('<name>', 'name that the workflow passed to ctx.query')
-    .argument('[input]', 'input as JSON, @file, or - for standard input')
-    .handle(async (options, id: string, name: string, input?: string) =>
-      (await import('./messages.ts')).queryCommand(id, name, input, options),
-    );
-  runs
-    .add('check', 'Check new workflow code against all unfinished runs')
-    .example('skein runs check order.ts')
-    .argument('<file>', 'the new version of the workflow; exits with 1 if a run cannot move to it')
-    .inherits('--tenant', '--label', '--since', '--until')
-    .handle(async (options: SelectionOptions, file: string) =>
-      (await import('./check-runs.ts')).checkRunsCommand(file, options),
-    );
-  some('upgrade', 'Move unfinished workflows to their current code', '[ids...]')
-    .example(`skein runs upgrade --workflow order`)
-    .option('--workflow <name>', 'instead of IDs: all unfinished runs of this workflow', oneValue)
-    .formerly('--plan')
-    .inherits('--limit', '--state', '--skill', '--label', '--since', '--until', '--min-duration')
-    .notWith('ids', RUN_FILTERS)
-    .handle(async (options: SelectionOptions, ids: readonly string[]) =>
-      (await import('./upgrade-runs.ts')).upgradeRunsCommand(ids, options),
-    );
-  some('retry', 'Retry failed runs from the failed step', '[ids...]')
-    .example(`skein runs retry --since 1h --new-code`)
-    .option(
-      '--since <time>',
-      'instead of IDs: retry all failed runs started after this time',
-      timeSince,
-    )
-    .option('--until <time>', 'with --since: only runs started before this time', timeSince)
-    .option('--workflow <name>', 'with --since: only runs of this workflow', oneValue)
-    .formerly('--plan')
-    .option('--output <json>', 'treat the failed call as done, with this output (JSON, @file or -)')
-    .option('--new-code', 'use the current code of the workflow and of its skills')
-    .formerly('--new-skills')
-    .option('--idempotency-key <key>', 'retry each run once, however often this key is repeated')
-    .inherits('--limit', '--state', '--skill', '--label', '--min-duration')
-    .notWith('ids', RUN_FILTERS)
-    .handle(apply('retry'));
 }
 
 function addPlanning(program: CliCommand): void {
@@ -332,6 +165,7 @@ function addReplays(program: CliCommand): void {
   const commands = () => import('./replay.ts');
   program
     .add('replay', 'Replay a run from its history, without side effects')
+    .remote({ prefersData: true })
     .helpGroup(HELP_GROUPS.runs)
     .example('skein replay RUN_ID --with ./greeter')
     .runArgument(
@@ -366,6 +200,7 @@ function addReplays(program: CliCommand): void {
     );
   program
     .add('diff', 'Compare two runs')
+    .remote({ prefersData: true })
     .helpGroup(HELP_GROUPS.runs)
     .example('skein diff RUN_ID OTHER_RUN_ID')
     .runArgument(
@@ -379,6 +214,7 @@ function addReplays(program: CliCommand): void {
     );
   program
     .add('export', 'Export a run to a file for replay elsewhere')
+    .remote({ prefersData: true })
     .helpGroup(HELP_GROUPS.runs)
     .example('skein export RUN_ID run.json')
     .runArgument('<run>', "run ID, caller's ID or correlation ID")

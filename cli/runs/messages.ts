@@ -1,4 +1,5 @@
 /** The commands that send a signal, an update or a query to a run. */
+
 import type { Json, Result } from '../../contracts/index.ts';
 import { askNode } from '../shared/ask-node.ts';
 import { readInput } from '../shared/input.ts';
@@ -10,7 +11,19 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { userName } from '../shared/user-name.ts';
+import type { FilterActionOptions } from './filter-actions.ts';
 import { warnIfNotReplicated } from './run-actions.ts';
+
+/** Sends a signal to all runs that the filters select. */
+export async function signalAllCommand(
+  name: string,
+  options: FilterActionOptions & { readonly value?: string },
+): Promise<number> {
+  const value = await readInput(options.value, '--value');
+  if (!value.ok) return reportError(value.error, options.json);
+  const { filterActionCommand } = await import('./filter-actions.ts');
+  return filterActionCommand('signal', options, { signal: { name, value: value.value as Json } });
+}
 
 export async function signalCommand(
   id: string,

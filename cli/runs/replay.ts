@@ -30,7 +30,7 @@ import {
   whyNotReplayable,
 } from '../../runs/index.ts';
 import { startSandbox } from '../../sandbox/index.ts';
-import { loadSkillPackage } from '../../skills/index.ts';
+import { isActorFile, loadSkillPackage, splitDefinitionPath } from '../../skills/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
 import { askUser } from '../shared/confirm.ts';
 import { writeNewJson } from '../shared/files.ts';
@@ -235,11 +235,21 @@ export async function recordingOn(
   return failure('TAPE_MISSING', { skill: report.value.run.runId, reason });
 }
 
-/** Fails like `loadSkillPackage`, or with ARGUMENT_INVALID if the run did not use the skill. */
+/** A file can export several workflows. Unless the path names one, the run's own is meant. Fails like `usedSkill`. */
 async function replacementSkill(
-  { skills }: RunRecording,
-  folder: string,
+  recording: RunRecording,
+  path: string,
 ): Promise<Result<SkillPackage>> {
+  const given = await usedSkill(recording, path);
+  const { workflow, skills } = recording;
+  const name = workflow && skills[workflow.code]?.manifest.name;
+  if (given.ok || !name || !isActorFile(path) || splitDefinitionPath(path).name) return given;
+  const own = await usedSkill(recording, `${path}#${name}`);
+  return own.ok ? own : given;
+}
+
+/** Fails like `loadSkillPackage`, or with ARGUMENT_INVALID if the run did not use the skill. */
+async function usedSkill({ skills }: RunRecording, folder: string): Promise<Result<SkillPackage>> {
   const skill = await loadSkillPackage(folder);
   if (!skill.ok) return skill;
   const names = [...new Set(skills.map(({ manifest }) => manifest.name))];

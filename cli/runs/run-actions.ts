@@ -1,22 +1,27 @@
-/** `skein runs cancel`, `pause`, `resume` and `retry`. */
-import { type Json, type Result, success } from '../../contracts/index.ts';
+/** `skein runs cancel`, `pause`, `resume`, `retry` and `upgrade`, for runs that are named by their IDs. */
+import type { JobAction, Json, Result } from '../../contracts/index.ts';
+import type { Upgraded } from '../../runs/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
 import { readInput } from '../shared/input.ts';
 import { printJson, printLine, printNote, reportError, wrap } from '../shared/output.ts';
+import { remoteOf } from '../shared/remote.ts';
 import { clientOf, controlOf, findRunning } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
-import { runsToRetry } from './bulk-retry.ts';
-import { actionLimitOf, limitNote, type SelectionOptions } from './run-selection.ts';
+import { noteUpgrades, printUpgrade } from './job-results.ts';
+import type { SelectionOptions } from './run-selection.ts';
 import { CLEANING_UP } from './run-states.ts';
 
 /** An action to send to a run's owner node. */
-export type RunAction = 'cancel' | 'pause' | 'resume' | 'retry';
+export type RunAction = Exclude<JobAction, 'signal'>;
 
-const DONE: Readonly<Record<RunAction, string>> = {
+/** What follows a run's ID once an action has succeeded. */
+export const DONE: Readonly<Record<JobAction, string>> = {
   cancel: 'cancelled',
   pause: 'will pause when its active calls finish; resume it with `skein runs resume`',
   resume: 'resumed',
   retry: 'is retrying from the failed step',
+  signal: 'has received the signal',
+  upgrade: 'upgraded',
 };
 
 /**
@@ -47,54 +52,60 @@ export interface RunActionOptions extends SelectionOptions {
   readonly idempotencyKey?: string;
 }
 
+/** What an action needs besides its options. */
+export interface ActionValues {
+  readonly output?: Json;
+  readonly signal?: { readonly name: string; readonly value?: Json };
+}
+
+/** Reads `--output`. Fails as `readInput` does. */
+export async function outputOf({ output }: RunActionOptions): Promise<Result<ActionValues>> {
+  const value = await readInput(output, '--output');
+  if (!value.ok) return value;
+  return { ok: true, value: value.value === undefined ? {} : { output: value.value as Json } };
+}
+
+/** Like `DONE`, and says so if the action has to wait for a node. */
+export async function doneText(action: JobAction, { data }: SelectionOptions): Promise<string> {
+  const resumes = action === 'resume' || action === 'retry';
+  const isStopped =
+    resumes && !remoteOf() && (await findRunning(data, clientOf(data))) === undefined;
+  return `${DONE[action]}${isStopped ? ' (takes effect when a node is running: skein up)' : ''}`;
+}
+
 /** Applies the action to each run. A failure for one run does not affect the others. */
 export async function runActionCommand(
   action: RunAction,
   ids: readonly string[],
   options: RunActionOptions,
+  values: ActionValues,
 ): Promise<number> {
-  const { json, output } = options;
-
-  const value = await readInput(output, '--output');
-  if (!value.ok) return reportError(value.error, json);
-  const given = value.value === undefined ? {} : { output: value.value as Json };
-  const wanted = ids.length > 0 ? success(ids) : await runsToRetry(options);
-  if (!wanted.ok) return reportError(wanted.error, json);
-  const resumes = action === 'resume' || action === 'retry';
-  const isStopped =
-    resumes && (await findRunning(options.data, clientOf(options.data))) === undefined;
-  const done = isStopped
-    ? `${DONE[action]} (takes effect when a node is running: skein up)`
-    : DONE[action];
+  const { data, json } = options;
+  const done = await doneText(action, options);
+  const counts = { upgraded: 0, unchanged: 0, refused: 0 };
   let exitCode = 0;
-  let count = 0;
-  const left = new Map<string, string[]>();
-  for (const [at, id] of wanted.value.entries()) {
-    if (count === actionLimitOf(options)) {
-      printNote(limitNote(count, wanted.value.length - at));
-      break;
-    }
-    const result = await applyAction(action, id, options, given);
-    // A bulk retry skips runs that were compensated or are already running.
-    if (!result.ok && ids.length === 0 && result.error.code === 'RUN_CONFLICT') {
-      const { state } = result.error.details as { readonly state: string };
-      left.set(state, [...(left.get(state) ?? []), id]);
-      continue;
-    }
+  for (const id of ids) {
+    const result = await applyAction(action, id, options, values);
     if (!result.ok) {
-      exitCode = reportError(result.error, json);
-      continue;
-    }
-    count++;
-    if (json) printJson({ run: id, done: action });
-    else if (action === 'cancel' && (await isCleaningUp(id, options.data))) {
+      const { error } = result;
+      const isUnnamed = action === 'upgrade' && ids.length > 1;
+      counts.refused++;
+      exitCode = reportError(
+        isUnnamed ? { ...error, message: `${id}: ${error.message}` } : error,
+        json,
+      );
+    } else if (action === 'upgrade') {
+      const { code, isChanged } = result.value as Upgraded;
+      counts[isChanged ? 'upgraded' : 'unchanged']++;
+      printUpgrade(id, code, isChanged, json);
+    } else if (json) printJson({ run: id, done: action });
+    else if (action === 'cancel' && (await isCleaningUp(id, data))) {
       printLine(`${id}: ${CLEANING_UP}.`);
       printLine(`To end it at once, cancel it again: skein runs cancel ${id}`);
     } else printLine(`${id} ${done}`);
   }
-  for (const [state, runs] of left)
-    printNote(`Skipped each run that is ${state}: ${runs.join(' ')}`);
-  if (count > 0) await warnIfNotReplicated(options.data);
+  if (action === 'upgrade') noteUpgrades(counts, ids.length > 1);
+  if (counts.refused + counts.unchanged < ids.length) await warnIfNotReplicated(data);
   return exitCode;
 }
 
@@ -105,15 +116,19 @@ async function isCleaningUp(id: string, data: string): Promise<boolean> {
   return continuedAs ? isCleaningUp(continuedAs, data) : isCancelling;
 }
 
-async function applyAction(
-  action: RunAction,
+/** Sends the action for one run to its node. */
+export function applyAction(
+  action: JobAction,
   id: string,
   { data, newCode = false, idempotencyKey }: RunActionOptions,
-  given: { readonly output?: Json },
+  { signal, ...given }: ActionValues,
 ): Promise<Result<unknown>> {
   const by = userName();
-  const how = { by, newCode, idempotencyKey, ...given };
-  const body = action === 'retry' ? how : action === 'resume' ? {} : { by };
+  const bodies: Partial<Record<JobAction, object>> = {
+    retry: { by, newCode, idempotencyKey, ...given },
+    signal: { by, idempotencyKey, ...signal },
+    resume: {},
+  };
   const path = `/v1/runs/${encodeURIComponent(id)}/${action}`;
-  return askNode<unknown>(data, { path, body });
+  return askNode<unknown>(data, { path, body: bodies[action] ?? { by } });
 }

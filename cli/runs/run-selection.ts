@@ -1,48 +1,60 @@
 /** Turns the filters of `skein runs` into a query, for the list and for the subcommands that act on many runs. */
-import { failure, type Result, success } from '../../contracts/index.ts';
+
+import { DEPLOYMENT_LABEL } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
+import { type SelectedState, withPlainStates } from '../../runs/history/run-states.ts';
 import type { RunSelection } from '../../runs/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import { type GlobalOptions, printNote } from '../shared/output.ts';
-import { inState, type ShownState } from './run-states.ts';
 
 export interface SelectionOptions extends GlobalOptions {
   readonly workflow?: string;
   readonly skill?: string;
   readonly tenant?: string;
-  readonly state?: ShownState;
+  readonly state?: readonly SelectedState[];
+  /** As `NAME@VERSION`. */
+  readonly deployment?: string;
+  readonly errorCode?: string;
   readonly label?: readonly string[];
   /** Unix time in milliseconds. */
   readonly since?: number;
   readonly until?: number;
+  readonly endedSince?: number;
+  readonly endedUntil?: number;
   /** In milliseconds. */
   readonly minDuration?: number;
   readonly limit: number;
 }
 
-export function selectionOf(options: SelectionOptions): RunSelection {
-  const { state, minDuration: thanMs } = options;
+/** Returns the filters other than `--tenant`. */
+export function conditionsOf(options: SelectionOptions): RunSelection {
+  const { label: labels, deployment, minDuration: thanMs } = options;
   return {
-    ...(state && inState(state)),
+    states: options.state,
     plan: options.workflow,
     skill: options.skill,
-    labels: options.label,
-    tenant: options.tenant,
+    labels: deployment ? [...(labels ?? []), `${DEPLOYMENT_LABEL}=${deployment}`] : labels,
+    code: options.errorCode?.toUpperCase(),
     sinceMs: options.since,
     untilMs: options.until,
+    endedSinceMs: options.endedSince,
+    endedUntilMs: options.endedUntil,
     longer: thanMs === undefined ? undefined : { thanMs, atMs: realPorts.clock.wallMs() },
   };
 }
 
-/** Fails with ARGUMENT_INVALID if `--state` selects runs that an action cannot apply to. */
-export function selectionAmong(
-  states: readonly ShownState[],
-  options: SelectionOptions,
-): Result<RunSelection> {
-  const { state } = options;
-  if (state === undefined || states.includes(state)) return success(selectionOf(options));
-  const expected = `${states.join(' or ')}, because this command acts on no other runs`;
-  return failure('ARGUMENT_INVALID', { argument: '--state', found: state, expected });
+export const selectionOf = (options: SelectionOptions): RunSelection =>
+  withPlainStates({ ...conditionsOf(options), tenant: options.tenant });
+
+/** Explains an empty selection by a range whose bounds are swapped, which is easy with durations. */
+export function noteEmptyRanges({ since, until, endedSince, endedUntil }: SelectionOptions): void {
+  const ranges = [
+    ['--', since, until],
+    ['--ended-', endedSince, endedUntil],
+  ] as const;
+  for (const [prefix, start = -Infinity, end = Infinity] of ranges)
+    if (end <= start)
+      printNote(`${prefix}until is not later than ${prefix}since, so no run can match.`);
 }
 
 /** Explains an empty selection by a name that no run has, which is probably misspelt. */
@@ -62,8 +74,5 @@ export async function noteUnknownNames(options: SelectionOptions): Promise<void>
 }
 
 /** The default of `--limit` is the length of a list, so only a typed one limits an action. */
-export const actionLimitOf = ({ limit, typed = [] }: SelectionOptions): number =>
-  typed.includes('limit') ? limit : Number.POSITIVE_INFINITY;
-
-export const limitNote = (limit: number, left: number): string =>
-  `Stopped at --limit ${limit}. Selected runs that were left alone: ${left}.`;
+export const actionLimitOf = ({ limit, typed = [] }: SelectionOptions): number | undefined =>
+  typed.includes('limit') ? limit : undefined;

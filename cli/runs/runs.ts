@@ -11,8 +11,9 @@ import {
   skeinError,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { RunReport, RunState, RunSummary } from '../../runs/index.ts';
-import { askJournals } from '../shared/ask-node.ts';
+import { shownStateOf } from '../../runs/history/run-states.ts';
+import type { RunReport, RunState, RunSummary, RunTotals } from '../../runs/index.ts';
+import { askJournals, askNode } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
@@ -31,12 +32,13 @@ import { clientOf, withNodeNames } from '../shared/running.ts';
 import { printTable, type Row, table, truncate } from '../shared/table.ts';
 import type { DrawnStep } from './picture.ts';
 import { type SelectionOptions, selectionOf } from './run-selection.ts';
-import { CLEANING_UP, outcomeText, type ShownState, shownStateOf } from './run-states.ts';
+import { CLEANING_UP, outcomeText, type ShownState } from './run-states.ts';
 import { commandLines, sourceLines, workflowFields } from './show-workflow.ts';
 import { signalCommandLine } from './signal-hint.ts';
 
 export interface RunsOptions extends SelectionOptions {
   readonly cursor?: string;
+  readonly count?: boolean;
 }
 
 const COLOUR: Readonly<Record<ShownState, (text: string) => string>> = {
@@ -52,7 +54,25 @@ const STATE_WIDTH = 18;
 /** How much of a node ID is shown. */
 const NODE_WIDTH = 10;
 
+/** Prints the number of matching runs. Its JSON also has their numbers by state and by error code. */
+async function countRuns(options: RunsOptions): Promise<number> {
+  const { data, json } = options;
+  const body = { kind: 'run-statistics', ...selectionOf(options) };
+  const found = await askNode<readonly RunTotals[]>(data, {
+    path: '/v1/queries',
+    body,
+    isReadOnly: true,
+  });
+  if (!found.ok) return reportError(found.error, json);
+  const { states = {}, codes = {} } = found.value[0] ?? {};
+  const runs = Object.values(states).reduce((sum, each) => sum + each, 0);
+  if (json) printJson({ runs, states, codes });
+  else printLine(String(runs));
+  return 0;
+}
+
 export async function runsCommand(options: RunsOptions): Promise<number> {
+  if (options.count) return countRuns(options);
   const { data, json, limit } = options;
   const after = options.cursor === undefined ? undefined : parseCursor(options.cursor);
   if (options.cursor !== undefined && !after) {
@@ -223,6 +243,7 @@ function drawnStep(
 }
 
 const VALUE_LENGTH = 300;
+const FRAME = /^ +at .*/gm;
 
 function reportLines(report: RunReport): readonly string[] {
   const { run, error, failed, steps, waits, workflow } = report;
@@ -248,6 +269,8 @@ function reportLines(report: RunReport): readonly string[] {
       ),
     ]);
   if (error !== null) fields.push(['error', red(printable(error))]);
+  for (const [index, frame] of (report.stack?.match(FRAME) ?? []).entries())
+    fields.push([index === 0 ? 'stack' : '', printable(frame.trim())]);
   const { via = 'skill' } = steps.find(({ step }) => step === failed?.step) ?? {};
   if (failed)
     fields.push(['failed at', printable(`step ${place}, ${via} ${failed.skill}, input ${input}`)]);

@@ -36,12 +36,13 @@ const REPORT_GROUPS: ReadonlySet<string> = new Set([
 
 /** Commands of other groups that an operator would expect to act on the cluster at `SKEIN_URL`. */
 const NEED_A_NODE =
-  /^(redeploy|members|restore|accept-loss|dispute|replay|fork|diff|export|skills remove|(actors|skills|workflows) add)( |$)/;
+  /^(redeploy|members|restore|accept-loss|dispute|fork|skills remove|(actors|skills|workflows) add)( |$)/;
 
 export class CliCommand extends Command {
   /** A complete command line, shown in the help. */
   exampleLine = '';
   #hasUrlOption = false;
+  #prefersData = false;
   #isLocal = false;
   #isOffline = false;
   readonly #inherited: string[] = [];
@@ -63,9 +64,13 @@ export class CliCommand extends Command {
     return this;
   }
 
-  /** Lets the command and its subcommands work on a remote cluster. `data` is then its URL. */
-  remote(): this {
+  /**
+   * Lets the command and its subcommands work on a remote cluster. `data` is then its URL. With `prefersData`,
+   * a data directory that exists wins over the variable for the URL, which release 454d930a ignores in this command.
+   */
+  remote({ prefersData = false } = {}): this {
     this.#hasUrlOption = true;
+    this.#prefersData = prefersData;
     const group = 'Remote cluster options:';
     const url = new Option(
       '--url <url>',
@@ -217,11 +222,20 @@ export class CliCommand extends Command {
     return this.#hasUrlOption || (this.parent instanceof CliCommand && this.parent.#takesUrl());
   }
 
+  /** A command that is given only exported runs needs no key, although the variable for the URL is set. */
+  #namesOnlyFiles(): boolean {
+    const named = [...this.#runArguments].map(([at, isOther]) => {
+      const text: unknown = this.processedArgs[at];
+      return isOther === existsSync && typeof text === 'string' && existsSync(text);
+    });
+    return named.length > 0 && !named.includes(false);
+  }
+
   /** A typed `--data` wins over the variable for the URL. */
   #isRemote(typed: readonly string[]): boolean {
     const { url, data, nats } = this.optsWithGlobals();
     const hasData = typed.includes('data');
-    if (this.#isOffline && !typed.includes('url')) return false;
+    if ((this.#isOffline || this.#namesOnlyFiles()) && !typed.includes('url')) return false;
     if (!this.#takesUrl()) {
       if (this.#isLocal && typed.includes('url'))
         this.error("error: this command works only on a node's machine, with --data");
@@ -242,7 +256,11 @@ export class CliCommand extends Command {
       return false;
     }
     if (hasData && typed.includes('url')) this.error('error: use either --url or --data');
-    const isRemote = typed.includes('url') || (Boolean(url) && !hasData);
+    const isByVariable = Boolean(url) && !hasData && !typed.includes('url');
+    const keepsData = isByVariable && this.#prefersData && existsSync(data);
+    if (keepsData)
+      process.stderr.write(`Using the data directory ${data}. For SKEIN_URL, pass it as --url.\n`);
+    const isRemote = typed.includes('url') || (isByVariable && !keepsData);
     if (!isRemote && typed.includes('keyFile')) this.error('error: --key-file needs --url');
     return isRemote;
   }

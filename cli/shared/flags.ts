@@ -77,11 +77,18 @@ export function oneValue(text: string, before?: string): string {
   throw new InvalidArgumentError(`This filter takes one value, and is already set to '${before}'.`);
 }
 
-/** Returns a filter that takes one of the given values. */
-export function oneChoice(flags: string, description: string, choices: readonly string[]): Option {
+/** Returns a filter that collects any of the given values, from repeated flags and from lists such as `a,b`. */
+export function someChoices(
+  flags: string,
+  description: string,
+  choices: readonly string[],
+): Option {
   const option = new Option(flags, description).choices(choices);
   const { parseArg: check } = option;
-  return option.argParser((text, before?: string) => oneValue(check?.(text, text) ?? text, before));
+  return option.argParser((text, before: readonly string[] = []) => [
+    ...before,
+    ...text.split(',').map((each) => check?.(each, each) ?? each),
+  ]);
 }
 
 export function seedRange(text: string): readonly [number, number] {

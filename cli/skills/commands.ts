@@ -8,9 +8,10 @@ import { addDeployments } from '../workflows/commands.ts';
 import type { AskOptions } from './actors.ts';
 import type { DevOptions } from './dev.ts';
 import type { EvolveOptions } from './evolve.ts';
-import type { InspectOptions, ListOptions } from './inspect-actors.ts';
+import type { InspectOptions, ListOptions, ShowOptions } from './inspect-actors.ts';
 import type { PromoteOptions } from './promote.ts';
 import type { PublishOptions, YankOptions } from './registry.ts';
+import type { WorkOptions } from './repair-actors.ts';
 import type { SignOptions } from './signing.ts';
 import type { ImportOptions, TestOptions } from './testing.ts';
 
@@ -237,7 +238,7 @@ function addPromotions(skills: CliCommand): void {
 
 function addActors(program: CliCommand): void {
   const actors = program
-    .add('actors', 'Call, list and inspect durable actors')
+    .add('actors', 'Call, inspect and repair durable actors')
     .remote()
     .helpGroup(HELP_GROUPS.skills)
     .example('skein actors ls');
@@ -295,5 +296,49 @@ function addActors(program: CliCommand): void {
     )
     .handle(async (options: InspectOptions, kind: string, key: string) =>
       (await import('./inspect-actors.ts')).showCommand(kind, key, options),
+    );
+  addActorRepairs(actors);
+}
+
+function addActorRepairs(actors: CliCommand): void {
+  const load = () => import('./repair-actors.ts');
+  actors
+    .add('failing', 'List the reminders and durable messages that keep failing')
+    .example('skein actors failing --tenant acme')
+    .argument('[kind]', 'actor type (default: all)')
+    .argument('[key]', 'actor key; lists everything of it that has failed at least once')
+    .option('--tenant <name>', 'tenant that owns the actors (default: default)', oneValue)
+    .handle(async (options: ShowOptions, kind?: string, key?: string) =>
+      (await load()).failingCommand({ kind, key }, options),
+    );
+  const add = (name: string, summary: string, example = '') =>
+    actors
+      .add(name, summary)
+      .example(`skein actors ${name} cart ada ${example}`.trim())
+      .argument('<kind>', 'actor type')
+      .argument('<key>', 'actor key')
+      .option('--tenant <name>', 'tenant that owns the actor (default: default)', oneValue);
+  for (const [action, summary] of [
+    ['retry', "Retry an actor's failing reminders and messages now, or one of them"],
+    ['discard', 'Discard a failed message, or the failing firing of a reminder'],
+  ] as const)
+    add(action, summary, '--reminder expire')
+      .option('--reminder <name>', 'name of the reminder', oneValue)
+      .option('--message <id>', 'ID of the durable message', oneValue)
+      .handle(async (options: WorkOptions, kind: string, key: string) => {
+        const { reminder, message } = options;
+        return (await load()).repairCommand({ kind, key }, { action, reminder, message }, options);
+      });
+  for (const [action, summary] of [
+    ['pause', 'Pause an actor: its reminders and messages wait, and calls fail'],
+    ['resume', 'Resume a paused actor'],
+  ] as const)
+    add(action, summary).handle(async (options: ShowOptions, kind: string, key: string) =>
+      (await load()).repairCommand({ kind, key }, { action }, options),
+    );
+  add('set-state', "Replace an actor's state", '@state.json')
+    .argument('<state>', 'whole state as JSON, @FILE, or - for standard input')
+    .handle(async (options: ShowOptions, kind: string, key: string, text: string) =>
+      (await load()).setStateCommand({ kind, key }, text, options),
     );
 }

@@ -1,7 +1,6 @@
 /** `skein actors ls` and `skein actors show`: list and inspect actors without activating them. */
 import {
   type ActorInspection,
-  DEFAULT_TENANT,
   printable,
   type RecentTurn,
   type Result,
@@ -12,6 +11,7 @@ import {
 import { realPorts } from '../../host/index.ts';
 import type { ActiveActors, ActorPage, LiveActor } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
+import { defaultTenant } from '../shared/default-tenant.ts';
 import { warnOfUnavailable } from '../shared/missing-nodes.ts';
 import {
   bold,
@@ -23,7 +23,7 @@ import {
   red,
   reportError,
 } from '../shared/output.ts';
-import { clientOf } from '../shared/running.ts';
+import { clientOf, withNodeNames } from '../shared/running.ts';
 import { failedTurnsOf, showFailedTurns } from '../troubleshoot/failed-turns.ts';
 
 export interface ShowOptions extends GlobalOptions {
@@ -47,10 +47,14 @@ const POLL_MS = 500;
 const DAY_MS = 86_400_000;
 
 /** A user with access to the data directory is an operator. */
-const query = <T>(name: string, { data, tenant = DEFAULT_TENANT }: ShowOptions, request: object) =>
+export const queryActors = async <T>(
+  name: string,
+  { data, tenant }: ShowOptions,
+  request: object,
+) =>
   askNode<T>(data, {
     path: `/v1/actor-queries/${name}`,
-    body: { tenant, isOperator: true, ...request },
+    body: { tenant: tenant ?? (await defaultTenant()), isOperator: true, ...request },
     isReadOnly: true,
     isClusterWide: true,
   });
@@ -93,7 +97,7 @@ export async function listActiveCommand(options: ListOptions): Promise<number> {
 
 export async function listStoredCommand(kind: string, options: ListOptions): Promise<number> {
   const { json, prefix, after, limit } = options;
-  const page = await query<ActorPage>('list', options, { kind, prefix, after, limit });
+  const page = await queryActors<ActorPage>('list', options, { kind, prefix, after, limit });
   if (!page.ok) return reportError(page.error, json);
   const { actors, next } = page.value;
   if (json) {
@@ -101,8 +105,12 @@ export async function listStoredCommand(kind: string, options: ListOptions): Pro
     return 0;
   }
   if (actors.length === 0) printLine(`No stored actors of the type ${kind} match.`);
-  for (const { key, node, isActive } of actors)
-    printLine(`${bold(key)}  ${isActive ? 'active' : dim('inactive')}  ${node}`);
+  const nodes = await withNodeNames(
+    actors.map(({ node }) => node),
+    options.data,
+  );
+  for (const [index, { key, isActive }] of actors.entries())
+    printLine(`${bold(key)}  ${isActive ? 'active' : dim('inactive')}  ${nodes[index]}`);
   if (next !== null) printNote(`More actors follow. Continue with --after ${JSON.stringify(next)}`);
   return 0;
 }
@@ -112,8 +120,8 @@ export async function showCommand(
   key: string,
   options: InspectOptions,
 ): Promise<number> {
-  const { data, json, follow, tenant = DEFAULT_TENANT } = options;
-  const inspect = () => query<ActorInspection>('inspect', options, { kind, key });
+  const { data, json, follow, tenant = await defaultTenant() } = options;
+  const inspect = () => queryActors<ActorInspection>('inspect', options, { kind, key });
   if (follow !== undefined)
     return followTurns(inspect, follow === true ? FOLLOWED_TURNS : follow, json);
   const actor = await inspect();
@@ -126,7 +134,8 @@ export async function showCommand(
     printJson({ ...actor.value, failures });
     return 0;
   }
-  for (const line of describe(kind, actor.value)) printLine(line);
+  const node = await withNodeNames(actor.value.node, data);
+  for (const line of describe(kind, { ...actor.value, node })) printLine(line);
   if (failures.length > 0) showFailedTurns(failures, sinceMs);
   return 0;
 }
@@ -178,6 +187,9 @@ function describe(kind: string, actor: ActorInspection): readonly string[] {
     lines.length === 0 ? [] : [bold(title), ...lines.map((line) => `  ${line}`)];
   return [
     `${bold(`${kind} ${key}`)}  ${isActive ? 'active' : 'inactive'} on ${node}`,
+    ...(actor.paused
+      ? [red(`paused by ${printable(actor.paused.by)} at ${timeOf(actor.paused.atMs)}`)]
+      : []),
     `queued messages: ${actor.queued}, storage: ${actor.storageBytes} bytes, latest event: ${actor.lastEvent || 'none'}`,
     ...section(
       stateVersion === undefined ? 'State' : `State (version ${stateVersion})`,
@@ -189,18 +201,20 @@ function describe(kind: string, actor: ActorInspection): readonly string[] {
     ),
     ...section(
       'Reminders',
-      reminders.flatMap(({ name, dueAtMs, everyMs, failures, payload, reason }) => {
+      reminders.flatMap(({ name, dueAtMs, everyMs, failures, payload, reason, retryAtMs }) => {
         const period = everyMs === undefined ? '' : `, every ${everyMs / 1_000} s`;
         const failed = failures ? `, failures: ${failures}` : '';
-        const line = `${name}  due ${timeOf(dueAtMs)}${period}${failed}${payloadOf(payload)}`;
+        const retry = retryAtMs === undefined ? '' : `, retry ${timeOf(retryAtMs)}`;
+        const line = `${name}  due ${timeOf(dueAtMs)}${period}${retry}${failed}${payloadOf(payload)}`;
         return reason === undefined ? line : [line, `  ${reason}`];
       }),
     ),
     ...section(
       'Failed messages',
-      failedMessages.flatMap(({ type, payload, failures, retryAtMs, reason }) => [
+      failedMessages.flatMap(({ id, type, payload, failures, retryAtMs, reason }) => [
         `${type}  retry ${timeOf(retryAtMs)}, failures: ${failures}${payloadOf(payload)}`,
         `  ${reason}`,
+        ...(id === undefined ? [] : [dim(`  ID ${id}`)]),
       ]),
     ),
     ...(actor.isTruncated

@@ -73,6 +73,7 @@ function addFailures(program: CliCommand): void {
         .default(200)
         .argParser(wholeNumber(1, 1_000)),
     )
+    .notWith('--json', ['--rules'], 'warn')
     .handle(async (options: FailuresOptions) =>
       (await import('./failures.ts')).failuresCommand(options),
     );

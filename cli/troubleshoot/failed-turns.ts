@@ -7,10 +7,11 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
 import { type ClusterFailures, failedTurnLines, failedTurnsIn } from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import { warnOfUnavailable } from '../shared/missing-nodes.ts';
-import { bold, dim, printLine, printNote, red, shortTime } from '../shared/output.ts';
+import { bold, datedTime, dim, printLine, printNote, red, shortTime } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
 
@@ -49,7 +50,7 @@ async function fromLogs(data: string, search: TurnSearch): Promise<Result<Cluste
 
 export function showFailedTurns(causes: readonly FailedTurns[], sinceMs: number): void {
   const count = causes.reduce((sum, each) => sum + each.count, 0);
-  const since = shortTime(sinceMs);
+  const since = sinceText(sinceMs);
   printLine(
     `${counted(count, 'actor turn')} failed since ${since}, with ${counted(causes.length, 'cause')}`,
   );
@@ -79,3 +80,6 @@ function showCause(cause: FailedTurns): void {
     fit: 'wrap',
   });
 }
+
+/** Formats the value of `--since`, which can be in any year. */
+export const sinceText = (sinceMs: number): string => datedTime(sinceMs, realPorts.clock.wallMs());

@@ -2,13 +2,14 @@
 import { InvalidArgumentError } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { oneValue } from '../shared/flags.ts';
+import type { DeployOptions } from './deploy.ts';
 import type { DeploymentsOptions } from './deployments.ts';
 import type { ListOptions } from './list.ts';
 import type { ToolsOptions } from './tools.ts';
 
 export function addWorkflowCommands(program: CliCommand): void {
   const workflows = program
-    .add('workflows', 'List, test, package and roll back workflows')
+    .add('workflows', 'List, test, deploy and roll back workflows')
     .helpGroup(HELP_GROUPS.skills)
     .example('skein workflows ls');
   workflows
@@ -16,9 +17,28 @@ export function addWorkflowCommands(program: CliCommand): void {
     .alias('list')
     .remote()
     .example('skein workflows ls')
-    .option('--tenant <name>', 'tenant that would start them (default: default)', oneValue)
+    .option(
+      '--tenant <name>',
+      'tenant that would start them (default: that of a tenant key, or default)',
+      oneValue,
+    )
     .handle(async (options: ListOptions) =>
       (await import('./list.ts')).listWorkflowsCommand(options),
+    );
+  workflows
+    .add('deploy', 'Deploy a folder of workflows and actors to a tenant')
+    .remote()
+    .example('skein workflows deploy ./workflows --name shop')
+    .argument('<path>', 'folder of workflow and actor files, or a file from skein workflows pack')
+    .option('--name <name>', 'deployment (default: as for skein workflows pack)', oneValue)
+    .option(
+      '--tenant <name>',
+      'tenant that gets the code (default: that of a tenant key, or default)',
+      oneValue,
+    )
+    .option('--lock', "keep the tenant's own keys from changing the deployment; needs an admin key")
+    .handle(async (options: DeployOptions, path: string) =>
+      (await import('./deploy.ts')).deployCommand(path, options),
     );
   addDeployments(workflows);
   workflows
@@ -77,7 +97,11 @@ export function addDeployments(parent: CliCommand, hidden = false): void {
     .remote()
     .example(`skein ${parent.name()} deployments shop --withdraw 3f9c2a71be04`)
     .argument('[name]', 'deployment (default: all)')
-    .option('--tenant <name>', 'tenant that owns the deployments (default: default)', oneValue)
+    .option(
+      '--tenant <name>',
+      'tenant that owns the deployments (default: that of a tenant key, or default)',
+      oneValue,
+    )
     .option(
       '--check <path>',
       'report what deploying this folder or packed file would affect',

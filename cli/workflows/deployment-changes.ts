@@ -1,7 +1,5 @@
 /** Sends the check, ramp, promotion, withdrawal, pin or removal that the flags of `skein workflows deployments` ask for. */
-import { readFile } from 'node:fs/promises';
 import {
-  type BuiltDeployment,
   DEPLOYMENT_VERSION,
   type DeploymentResult,
   type Failure,
@@ -10,7 +8,6 @@ import {
   formatShare,
   isInDoubt,
   type Result,
-  reasonOf,
   resultOf,
   type SkeinError,
   success,
@@ -18,8 +15,8 @@ import {
 } from '../../contracts/index.ts';
 import type { DeploymentReport } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
-import { printNote } from '../shared/output.ts';
 import { userName } from '../shared/user-name.ts';
+import { builtDeployment } from './built-deployment.ts';
 
 export interface ChangeFlags {
   readonly check?: string;
@@ -127,7 +124,7 @@ function check(target: Target, source: string): Promise<Result<Change>> {
         isClusterWide: true,
       }),
     );
-    const built = valueIn(await (source.endsWith('.json') ? readPacked(source) : build(source)));
+    const built = valueIn(await builtDeployment(source, '--check'));
     const name = target.name ?? built.name;
     const answer = valueIn(await deploy(target, { ...built, name, dryRun: true }));
     const current = stored.find((each) => each.name === name)?.current;
@@ -137,21 +134,4 @@ function check(target: Target, source: string): Promise<Result<Change>> {
       : `${checked} would be a new deployment, because the tenant has none named ${name}.`;
     return { answer, summary, isDryRun: true };
   });
-}
-
-async function build(folder: string): Promise<Result<BuiltDeployment>> {
-  const { scanDeployment } = await import('../../skills/index.ts');
-  const scanned = await scanDeployment(folder);
-  return scanned.ok ? scanned.value.build({ onProgress: printNote }) : scanned;
-}
-
-async function readPacked(file: string): Promise<Result<BuiltDeployment>> {
-  try {
-    const { name, version, code } = JSON.parse(await readFile(file, 'utf8'));
-    return [name, version, code].every((each) => typeof each === 'string')
-      ? success({ name, version, code })
-      : invalid('--check', file, 'a folder, or a file that `skein workflows pack` has written');
-  } catch (thrown) {
-    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
-  }
 }

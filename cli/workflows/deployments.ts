@@ -1,6 +1,5 @@
 /** `skein workflows deployments`: lists a tenant's deployments, after the change that a flag asks for. */
 import {
-  DEFAULT_TENANT,
   formatFailureRate,
   formatShare,
   type Outcomes,
@@ -12,6 +11,7 @@ import {
 } from '../../contracts/index.ts';
 import type { DeploymentReport } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
+import { defaultTenant } from '../shared/default-tenant.ts';
 import {
   bold,
   dim,
@@ -45,7 +45,8 @@ export async function deploymentsCommand(
   name: string | undefined,
   options: DeploymentsOptions,
 ): Promise<number> {
-  const { data, json, remove, tenant = DEFAULT_TENANT } = options;
+  const { data, json, remove } = options;
+  const tenant = options.tenant ?? (await defaultTenant());
   const path = `/v1/tenants/${encodeURIComponent(tenant)}/deployments`;
   const changed = await changeDeployment({ data, path, name }, options);
   if (!changed.ok) return reportError(changed.error, json, adviceForDryRun(changed.error, options));
@@ -65,7 +66,10 @@ export async function deploymentsCommand(
     return reportError(skeinError('DEPLOYMENT_NOT_FOUND', { deployment: name }), json);
   if (json) printJson(shown.map((each) => ({ ...each, impact: change?.answer.impact })));
   else if (shown.length > 0) printDeployments(shown);
-  else printLine(`The tenant ${tenant} has no deployments. connect({ workflows }) creates one.`);
+  else
+    printLine(
+      `The tenant ${tenant} has no deployments. \`skein workflows deploy\` or connect({ workflows }) creates one.`,
+    );
   if (change && !json) printImpact(change.answer.impact);
   return 0;
 }
@@ -102,10 +106,11 @@ function reportChange(change: Change, json: boolean): number {
 function printDeployments(deployments: readonly DeploymentReport[]): void {
   printTable(deployments.flatMap(rowsOf), { header: HEADER, fit: 'wrap' });
   printLine(dim('The failure rates cover the last hour.'));
-  for (const { name, current, versions } of deployments) {
+  for (const { name, current, versions, isLocked } of deployments) {
     const { workflows = [], actors = [] } =
       versions.find(({ version }) => version === current) ?? {};
-    printLine(wrap(`${name}@${current} has ${[...workflows, ...actors].join(', ')}.`, 2));
+    const lock = isLocked ? ' Only an admin key can change it.' : '';
+    printLine(wrap(`${name}@${current} has ${[...workflows, ...actors].join(', ')}.${lock}`, 2));
   }
 }
 

@@ -1,7 +1,8 @@
 /** `skein workflows ls`: the workflows that a tenant has deployed, and those that the node has registered. */
-import { DEFAULT_TENANT, type SkillManifest } from '../../contracts/index.ts';
+import type { SkillManifest } from '../../contracts/index.ts';
 import type { DeploymentReport } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
+import { defaultTenant } from '../shared/default-tenant.ts';
 import { bold, type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
 
@@ -12,8 +13,9 @@ export interface ListOptions extends GlobalOptions {
 export async function listWorkflowsCommand({
   data,
   json,
-  tenant = DEFAULT_TENANT,
+  tenant: named,
 }: ListOptions): Promise<number> {
+  const tenant = named ?? (await defaultTenant());
   const path = `/v1/tenants/${encodeURIComponent(tenant)}/deployments`;
   const deployments = await askNode<readonly DeploymentReport[]>(data, {
     path,

@@ -28,6 +28,8 @@ export class Activation {
   /** Whether a message is waiting, being handled or being committed. */
   isBusy = false;
   isOver = false;
+  /** Mirrors the stored pause, so that a turn need not read it. */
+  isPaused = false;
   older: Activation | undefined = undefined;
   newer: Activation | undefined = undefined;
 

@@ -105,7 +105,7 @@ export function actorQueries(parts: QueryParts): ActorQueries {
   };
 }
 
-const replyIn = <T>(result: AskResult<T>): T =>
+export const replyIn = <T>(result: AskResult<T>): T =>
   result.kind === 'answered' ? result.value : valueIn({ ok: false, error: result.error });
 
 const checkSequence = (after: number): Failure | undefined =>

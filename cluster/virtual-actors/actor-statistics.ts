@@ -40,6 +40,15 @@ export interface HotActor extends ReportedActor {
   readonly isRefusing: boolean;
 }
 
+/**
+ * A call that an actor has refused with ACTOR_OVERLOADED.
+ * @internal
+ */
+export interface RefusedCall extends ReportedActor {
+  /** The name that the caller has given, for which the actor may have no handler. */
+  readonly method: string;
+}
+
 /** Receives the time from the start of each turn until its changes were durable. */
 export type TurnObserver = (kind: string, elapsedMs: number) => void;
 

@@ -16,6 +16,7 @@ import { type ActivationBudget, ActivationList } from './activations.ts';
 import {
   ActorCounters,
   type HotActor,
+  type RefusedCall,
   type ReportedActor,
   type TurnObserver,
   type VirtualActorStatistics,
@@ -49,7 +50,9 @@ export interface HostDependencies {
   /** Returns the error to report while the node is halted, and otherwise undefined. */
   readonly halted?: (() => SkeinError | undefined) | undefined;
   readonly onTurn?: TurnObserver | undefined;
+  readonly publishesFailures?: (() => boolean) | undefined;
   readonly report: TurnListener;
+  readonly onRefusal: (call: RefusedCall) => void;
   readonly recentTurns: RecentTurns;
   readonly receiptsMs?: number | undefined;
   readonly admitGrowth?: SharedByPartitions['admitGrowth'];
@@ -64,6 +67,12 @@ const STILL_MOVING = 'the actors that this node stored before it joined are stil
 const DUE_AT_ONCE = 256;
 const DUE_AT_ONCE_MIN = 16;
 
+const isEnvelope = (payload: unknown): payload is { readonly type: string } =>
+  typeof payload === 'object' &&
+  payload !== null &&
+  'type' in payload &&
+  typeof payload.type === 'string';
+
 export class ActorTypeHost {
   readonly #dependencies: HostDependencies;
   readonly #type: SharedByPartitions;
@@ -77,6 +86,8 @@ export class ActorTypeHost {
   constructor(definition: AnyVirtualDefinition, dependencies: HostDependencies) {
     const { system, ports, log, placement, budget, sendDurable, onTurn } = dependencies;
     const { kind } = definition;
+    const hasTenants = dependencies.access.form === 'durable';
+    const isInternal = dependencies.access.form === 'internal';
     this.#dependencies = dependencies;
     this.#waiting = new PendingMessages(ports.timers);
     this.#type = {
@@ -85,14 +96,20 @@ export class ActorTypeHost {
       log,
       definition,
       sendDurable,
-      hasTenants: dependencies.access.form === 'durable',
+      hasTenants,
       kernelDefinition: liveDefinition(definition),
       receiptsMs: dependencies.receiptsMs,
-      admitGrowth: dependencies.access.form === 'durable' ? dependencies.admitGrowth : undefined,
+      admitGrowth: hasTenants ? dependencies.admitGrowth : undefined,
       counters: new ActorCounters(kind, ports.clock, onTurn),
-      isInternal: dependencies.access.form === 'internal',
+      isInternal,
+      publishesFailures: () => !isInternal && dependencies.publishesFailures?.() === true,
       ids: idSourceOf(ports.random),
       report: dependencies.report,
+      reportRefusal: (key, { type, payload }) => {
+        // An actor with tenants gets its calls in an envelope.
+        const method = hasTenants && isEnvelope(payload) ? payload.type : type;
+        if (!isInternal) dependencies.onRefusal({ kind, key, hasTenants, method });
+      },
       recentTurns: dependencies.recentTurns,
       activations: new ActivationList(budget),
       live: new Map(),
@@ -179,7 +196,7 @@ export class ActorTypeHost {
     return [...this.#partitions.values()].flatMap(({ failing, outbox }) => [
       ...failing.list().map((row) => ({ ...row, kind: definition.kind, hasTenants })),
       // A receiver with tenants gets its messages in an envelope.
-      ...Array.from(outbox.undelivered.values(), (row) => ({
+      ...outbox.blocked.stuck().map((row) => ({
         ...row,
         hasTenants: hasTenants && row.type === 'message',
       })),

@@ -22,6 +22,9 @@ export interface Ticket {
   readonly refuse: (error: SkeinError) => void;
 }
 
+/** Returns the error for a message that cannot be reached in time. */
+type Overloaded = (ticket: Ticket, ahead: number, waitMs: number) => SkeinError;
+
 interface TypeLoad {
   waiting: number;
   /** The durations of the latest turns. */
@@ -38,15 +41,14 @@ const SATURATION = { share: 0.8, periodMs: 30_000, turnsMin: 10 };
 
 export class Backlog {
   readonly #clock: Clock;
-  readonly #overloaded: (ahead: number, waitMs: number) => SkeinError;
+  readonly #overloaded: Overloaded;
   readonly #tickets = new Set<Ticket>();
   readonly #types = new Map<string, TypeLoad>();
   #shedAtMs = 0;
   #period: { readonly sinceMs: number; lastMs: number; busyMs: number; turns: number } | undefined;
   #saturatedUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** `overloaded` returns the error for a message that cannot be reached in time. */
-  constructor(clock: Clock, overloaded: (ahead: number, waitMs: number) => SkeinError) {
+  constructor(clock: Clock, overloaded: Overloaded) {
     this.#clock = clock;
     this.#overloaded = overloaded;
   }
@@ -78,7 +80,7 @@ export class Backlog {
   add(ticket: Ticket): boolean {
     const { waitMs } = this;
     if (waitMs > 0 && this.#clock.monotonicMs() + waitMs >= ticket.deadlineMs) {
-      ticket.refuse(this.#overloaded(this.size, waitMs));
+      ticket.refuse(this.#overloaded(ticket, this.size, waitMs));
       return false;
     }
     this.#tickets.add(ticket);
@@ -117,7 +119,7 @@ export class Backlog {
       const endMs = waitMs + this.#loadOf(ticket.type).leastMs;
       if (ahead > 0 && endMs > 0 && nowMs + endMs >= ticket.deadlineMs) {
         this.take(ticket);
-        ticket.refuse(this.#overloaded(ahead, endMs));
+        ticket.refuse(this.#overloaded(ticket, ahead, endMs));
       } else [ahead, waitMs] = [ahead + 1, endMs];
     }
   }

@@ -76,6 +76,12 @@ export class DueRows {
     this.#wakeAt(0);
   }
 
+  /** Returns to every row that is overdue, because an actor that could not handle them now can. */
+  rescan(): void {
+    this.#cursor = START;
+    this.#wakeAt(0);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#stopWatching?.();

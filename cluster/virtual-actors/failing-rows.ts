@@ -11,7 +11,7 @@ import { FIELD } from './storage/fields.ts';
 import { type FailedMessage, MESSAGE_RETRY_MS_MAX } from './turn-causes.ts';
 
 /** The retries before this failure take 15 s, so a shorter fault passes unnoticed. */
-const FAILURES_MIN = 5;
+export const FAILURES_MIN = 5;
 /** A row that finds no place is considered again at its next failure. */
 const ROWS_PER_GROUP_MAX = 20;
 const GROUPS_MAX = 1_000;
@@ -51,6 +51,19 @@ export class FailingRows {
     return [...this.#groups.values()].flatMap((rows) => [...rows.values()]);
   }
 
+  /** Returns the keys that start with a prefix and have such a row. With tenants, the prefix must include one. */
+  keysWith(prefix: string): { readonly keys: readonly string[]; readonly isTruncated: boolean } {
+    this.#scan();
+    const rows = [...(this.#groups.get(this.#groupOf(prefix))?.values() ?? [])];
+    const keys = new Set(rows.map(({ key }) => key).filter((key) => key.startsWith(prefix)));
+    const isFull = rows.length >= ROWS_PER_GROUP_MAX || this.#groups.size >= GROUPS_MAX;
+    return { keys: [...keys], isTruncated: isFull || this.#cursor !== undefined };
+  }
+
+  #groupOf(key: string): string {
+    return this.#hasTenants ? key.slice(0, key.indexOf('/')) : '';
+  }
+
   #scan(): void {
     const { rows, failure } = this.#partition;
     if (!this.#cursor || failure) return;
@@ -66,7 +79,7 @@ export class FailingRows {
     // Most reminders have never failed, and need not be parsed.
     const row = value?.includes('"failures"') ? failingRowIn(key, field, value) : undefined;
     if (!row && this.#groups.size === 0) return;
-    const group = this.#hasTenants ? key.slice(0, key.indexOf('/')) : '';
+    const group = this.#groupOf(key);
     const rows = this.#groups.get(group) ?? new Map<string, FailingRow>();
     const id = `${field}\n${key}`;
     rows.delete(id);

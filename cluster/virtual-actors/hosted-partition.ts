@@ -21,13 +21,14 @@ import { DUE, LiveActor, type LiveDefinition } from './live-actor.ts';
 import { migrate } from './migrations.ts';
 import { Outbox, type SendDurable } from './outbox.ts';
 import { PartitionRequests } from './partition-requests.ts';
+import { isPaused } from './repairs.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
 import { FIELD } from './storage/fields.ts';
 import { readField } from './storage/row-view.ts';
 import { expiredReceiptRows, isReceiptField } from './stored-receipts.ts';
 import type { Received } from './turn-causes.ts';
 import { TurnMeter } from './turn-meter.ts';
-import { notHere, type VirtualAnswer } from './virtual-actor.ts';
+import { notHere, refuseAsPaused, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
 
 /** What the partitions of one actor type share on a node. */
@@ -38,8 +39,6 @@ export interface SharedByPartitions extends HostedType {
   /** The most actors of a partition whose reminders fire at once. */
   readonly dueAtOnce: number;
   readonly sendDurable: SendDurable;
-  /** Whether the keys start with a tenant. */
-  readonly hasTenants: boolean;
   /** Returns why this node may not activate actors now, if it may not. */
   readonly objection: () => string | undefined;
   readonly onActivated: () => void;
@@ -67,7 +66,7 @@ export class HostedPartition {
     this.#type = type;
     this.meter = new TurnMeter(partition, ports.clock);
     this.requests = new PartitionRequests(this, type);
-    this.outbox = new Outbox({ partition, send, log, timers: ports.timers });
+    this.outbox = new Outbox({ partition, send, log, ports, hasTenants: type.hasTenants });
     const handle = (key: string, field: string): Promise<boolean> =>
       resultOf(() => this.#handleDue(key, field)).then((handled) => handled.ok && handled.value);
     this.due = new DueRows({ partition, ports, atOnce, handle });
@@ -114,6 +113,8 @@ export class HostedPartition {
     const objection = known ? undefined : type.objection();
     if (objection !== undefined) return notHere(objection);
     try {
+      if (known?.isPaused ?? isPaused(this.partition.view(key)))
+        return refuseAsPaused(formatVirtualAddress({ kind: type.definition.kind, key }));
       const activation = known ?? this.#activate(key);
       const live =
         type.live.get(activation) ?? new LiveActor(activation, type, type.kernelDefinition);
@@ -236,6 +237,8 @@ export class HostedPartition {
       deadlineMs: ports.clock.monotonicMs() + DUE_TIMEOUT_MS,
       send: (ref, type, ticket) => system.ask(ref, type, ticket, { timeoutMs: DUE_TIMEOUT_MS }),
     });
+    // Resuming the actor has its rows scanned again.
+    if (answer.kind === 'refused' && answer.error.code === 'ACTOR_PAUSED') return true;
     if (answer.kind === 'refused') {
       const actor = formatVirtualAddress({ kind: definition.kind, key });
       log.warn('cannot activate an actor for its reminder; will retry', {

@@ -29,6 +29,7 @@ import type { Activation } from './activations.ts';
 import { snapshotActorState, stateRow } from './actor-record.ts';
 import { Backlog, type Ticket } from './backlog.ts';
 import { feedRows, lastEventIn } from './event-feed.ts';
+import { type FailedAttempt, failureNotice } from './failure-notice.ts';
 import type { FencingToken } from './fencing-token.ts';
 import type { HostedType } from './hosted-type.ts';
 import { outgoingRow } from './outbox.ts';
@@ -44,8 +45,13 @@ import {
 } from './turn-causes.ts';
 import { TurnData } from './turn-data.ts';
 import type { TurnReport } from './turn-report.ts';
-import { beginTurnTrace, type TurnTrace } from './turn-trace.ts';
-import { type AnyVirtualDefinition, notHere, type VirtualAnswer } from './virtual-actor.ts';
+import { beginTurnTrace, handlerOrigin, type TurnTrace } from './turn-trace.ts';
+import {
+  type AnyVirtualDefinition,
+  notHere,
+  refuseAsPaused,
+  type VirtualAnswer,
+} from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
 
 export type LiveDefinition = ActorDefinition<LiveActor, LiveActor, Handlers<LiveActor>>;
@@ -95,6 +101,7 @@ export class LiveActor implements LocalMailbox {
   readonly #causes: CauseParts;
   #state: unknown;
   #work = 0;
+  #turnEnded: Set<() => void> | undefined;
 
   /** @throws SkeinException if the actor system is stopping */
   constructor(activation: Activation, type: HostedType, kernelDefinition: LiveDefinition) {
@@ -103,8 +110,10 @@ export class LiveActor implements LocalMailbox {
     const address = formatVirtualAddress({ kind: definition.kind, key });
     this.activation = activation;
     this.address = address;
-    this.backlog = new Backlog(ports.clock, (ahead, waitMs) => {
+    this.backlog = new Backlog(ports.clock, (ticket, ahead, waitMs) => {
       counters.refused(address);
+      // Durable messages and reminders are sent again, so a refusal only delays them.
+      if (!ticket.once && ticket.type !== DUE) type.reportRefusal(key, ticket);
       return skeinError('ACTOR_OVERLOADED', { actor: address, ahead, waitMs: Math.round(waitMs) });
     });
     this.#type = type;
@@ -121,6 +130,13 @@ export class LiveActor implements LocalMailbox {
 
   mailboxType(type: string): string {
     return type === DUE || Object.hasOwn(this.#type.definition.receive, type) ? type : UNHANDLED;
+  }
+
+  /** Calls `act` when the running turn has passed on its changes, before the next starts. Returns a function that cancels this. */
+  afterTurn(act: () => void): () => void {
+    this.#turnEnded ??= new Set();
+    const waiting = this.#turnEnded.add(act);
+    return () => void waiting.delete(act);
   }
 
   workBegan(): void {
@@ -162,6 +178,7 @@ export class LiveActor implements LocalMailbox {
   #handle(ticket: Ticket): Handled | Promise<Handled> {
     const now = (answer: VirtualAnswer): Handled => ({ answer: Promise.resolve(answer) });
     if (!this.isHeld()) return now(notHere("the actor's lease has ended"));
+    if (this.activation.isPaused) return now(refuseAsPaused(this.address));
     try {
       const cause =
         ticket.type === DUE
@@ -179,7 +196,10 @@ export class LiveActor implements LocalMailbox {
   async #run(cause: Cause, deadlineMs: number): Promise<Handled> {
     const { ports, counters, ids, system } = this.#type;
     const { clock, random } = ports;
-    const trace = beginTurnTrace(cause.origin, ids);
+    const trace = beginTurnTrace(
+      cause.fired?.handlesFailure ? handlerOrigin(ids) : cause.origin,
+      ids,
+    );
     const log = correlated(system.log, trace.context.correlationId, trace.callerTrace);
     const { key } = this.activation;
     const { address, view } = this.#causes;
@@ -202,6 +222,7 @@ export class LiveActor implements LocalMailbox {
       deadlineMs,
       fired: cause.fired,
       messageId: cause.messageId,
+      isRetry: (cause.failures ?? 0) > 0,
     });
     this.turn = turn;
     const startMs = clock.monotonicMs();
@@ -221,11 +242,15 @@ export class LiveActor implements LocalMailbox {
       error = this.#errorIn(thrown, cause.type);
       if (!(thrown instanceof SkeinException || thrown instanceof TurnTimeout))
         turn.context.describe?.({ thrown });
-      committed = this.#abort(cause, error);
+      committed = this.#abort({ cause, error, trace, facts: turn.facts });
       if (thrown instanceof TurnTimeout)
         this.activation.home.deactivate(this.activation, 'a turn timed out');
     }
     this.turn = undefined;
+    if (this.#turnEnded) {
+      for (const act of this.#turnEnded) act();
+      this.#turnEnded = undefined;
+    }
     const answer = committed.then((result): VirtualAnswer => {
       const elapsedMs = clock.monotonicMs() - startMs;
       const failed = error ?? (result.ok ? turn.facts.error : result.error);
@@ -308,14 +333,20 @@ export class LiveActor implements LocalMailbox {
   }
 
   /** Undoes a failed turn. It succeeds only if its cause has been stored for a retry. */
-  #abort({ postpone }: Cause, error: SkeinError): Promise<Result<void>> {
+  #abort(attempt: FailedAttempt): Promise<Result<void>> {
+    const { cause, error } = attempt;
+    const { postpone } = cause;
     const { key, text } = this.activation;
     this.#state = JSON.parse(text);
     if (postpone && this.isHeld()) {
       const data = new TurnData(key, this.address, this.#causes.view);
       try {
-        postpone(data, error);
-        return this.#partition.commit(data.rows());
+        const notice = this.#type.publishesFailures()
+          ? failureNotice(attempt, { kind: this.#type.definition.kind, key })
+          : undefined;
+        postpone(data, error, notice ? true : cause.isPublished);
+        const sent = notice ? [outgoingRow(this.#partition, notice)] : [];
+        return this.#partition.commit([...data.rows(), ...sent]);
       } catch (thrown) {
         if (!(thrown instanceof SkeinException)) throw thrown;
       }

@@ -6,18 +6,18 @@
 
 import {
   type Json,
-  keepNewest,
   type Log,
   limitConcurrency,
+  type Ports,
   resultOf,
-  sleep,
-  type Timers,
   type TraceContext,
   valueIn,
+  within,
 } from '../../contracts/index.ts';
 import type { AskResult } from '../../kernel/index.ts';
 import type { Row } from '../../store/index.ts';
-import { type FailingRow, failingMessage } from './failing-row.ts';
+import { BlockedQueues } from './blocked-queues.ts';
+import { failingMessage } from './failing-row.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
 import { FIELD, OUTBOX_KEY, sortable, withPrefix } from './storage/fields.ts';
 import type { MessageOrigin } from './turn-trace.ts';
@@ -35,6 +35,8 @@ export interface OutgoingMessage extends VirtualAddress {
   /** Only earlier releases store it, in place of `origin`. */
   readonly trace?: TraceContext | undefined;
   readonly origin?: MessageOrigin | undefined;
+  /** The key of the sender, under which a message for an actor is listed. Release 454d930a does not store it. */
+  readonly from?: string | undefined;
 }
 
 export type SendDurable = (
@@ -45,7 +47,8 @@ export type SendDurable = (
 export interface OutboxParts {
   readonly partition: ActorPartition;
   readonly send: SendDurable;
-  readonly timers: Timers;
+  readonly ports: Pick<Ports, 'clock' | 'timers'>;
+  readonly hasTenants: boolean;
   readonly log: Log;
 }
 
@@ -55,9 +58,10 @@ export const RUNS_KIND = 'SkeinRuns';
 const NUMBER_LENGTH = sortable(0).length;
 /** The messages in flight to one actor type. A type that is down therefore holds up no other. */
 const AT_ONCE = 64;
-const UNDELIVERED_MAX = 100;
 const RETRY_MS = 100;
 const RETRY_MS_MAX = 30_000;
+const PAUSED_MS = 5_000;
+const REASON_LENGTH = 500;
 
 /** Returns the row of a new message. Its field starts with the name of its queue. */
 export function outgoingRow(
@@ -75,11 +79,11 @@ export function messageDeletions({ rows }: ActorPartition, tenant: string): read
   const deletions: Row[] = [];
   for (const [field, text] of rows.range(OUTBOX_KEY, withPrefix(FIELD.outgoing))) {
     const [kind, key]: string[] = JSON.parse(queueOf(field).slice(FIELD.outgoing.length));
-    const { type, payload } = JSON.parse(text);
+    const { type, payload, from } = JSON.parse(text);
     const isOwn =
       kind === RUNS_KIND
         ? payload?.sender?.tenant === tenant
-        : type === 'message' && key?.startsWith(`${tenant}/`);
+        : (from ?? (type === 'message' ? key : undefined))?.startsWith(`${tenant}/`);
     if (isOwn) deletions.push([OUTBOX_KEY, field, null]);
   }
   return deletions;
@@ -89,12 +93,12 @@ export class Outbox {
   readonly #parts: OutboxParts;
   /** The queues that are being sent. */
   readonly #sending = new Set<string>();
-  /** The first message of each queue that keeps failing to reach its receiver. */
-  readonly undelivered = new Map<string, FailingRow & VirtualAddress>();
+  readonly blocked: BlockedQueues;
   readonly #lanes = new Map<string, ReturnType<typeof limitConcurrency>>();
 
   constructor(parts: OutboxParts) {
     this.#parts = parts;
+    this.blocked = new BlockedQueues(parts.partition, parts.hasTenants);
   }
 
   /** The number of receivers for which messages are waiting. */
@@ -116,9 +120,12 @@ export class Outbox {
   }
 
   committed(rows: readonly Row[]): void {
-    for (const [key, field, value] of rows)
-      if (key === OUTBOX_KEY && value !== null && field.startsWith(FIELD.outgoing))
-        this.#start(queueOf(field));
+    for (const [key, field, value] of rows) {
+      if (key !== OUTBOX_KEY || !field.startsWith(FIELD.outgoing)) continue;
+      if (value !== null) this.#start(queueOf(field));
+      // The message that has blocked the queue may have been discarded.
+      else this.blocked.queues.get(queueOf(field))?.wake();
+    }
   }
 
   #start(queue: string): void {
@@ -130,7 +137,7 @@ export class Outbox {
   }
 
   async #drain(queue: string): Promise<void> {
-    const { partition, send, log } = this.#parts;
+    const { partition, send, log, ports } = this.#parts;
     const [kind, key, channel] = JSON.parse(queue.slice(FIELD.outgoing.length)) as [
       string,
       string,
@@ -147,47 +154,48 @@ export class Outbox {
       // A message must not leave before its turn is durable.
       valueIn(await partition.synced());
       const number = Number(field.slice(-NUMBER_LENGTH));
-      return {
-        field,
-        text,
-        number,
-        result: await send({ kind, key, ...JSON.parse(text) }, { channel, number }),
-      };
+      const message: OutgoingMessage = { kind, key, ...JSON.parse(text) };
+      const head = failingMessage(key, message, 0);
+      return { field, head, number, result: await send(message, { channel, number }) };
     };
-    for (let failures = 0, isDone = false; !isDone; isDone = isEmpty()) {
+    for (let attempts = 0, failures = 0, isDone = false; !isDone; isDone = isEmpty()) {
       const sent = await lane(sendFirst);
       if (!sent) continue;
-      const { field, number, result } = sent;
-      this.undelivered.delete(queue);
+      const { field, head, number, result } = sent;
+      this.blocked.queues.delete(queue);
       if (result.kind === 'answered') {
         void partition.commit([[OUTBOX_KEY, field, null]]);
-        [from, failures] = [queue + sortable(number + 1), 0];
+        [from, attempts, failures] = [queue + sortable(number + 1), 0, 0];
         continue;
       }
-      const delayMs = Math.min(RETRY_MS * 2 ** failures++, RETRY_MS_MAX);
-      if (delayMs === RETRY_MS_MAX && kind !== RUNS_KIND)
-        keepNewest(
-          this.undelivered,
-          queue,
-          { ...failingMessage(key, JSON.parse(sent.text), failures), kind },
-          UNDELIVERED_MAX,
-        );
+      // A pause is no failure, and the message should follow soon after it.
+      const isPaused = result.error.code === 'ACTOR_PAUSED';
+      failures = isPaused ? 0 : failures + 1;
+      const delayMs = Math.min(RETRY_MS * 2 ** attempts++, isPaused ? PAUSED_MS : RETRY_MS_MAX);
+      const isStuck = delayMs === RETRY_MS_MAX;
+      const { promise: woken, resolve: wake } = Promise.withResolvers<void>();
+      if (!isPaused && kind !== RUNS_KIND)
+        this.blocked.queues.set(queue, {
+          first: { ...head, kind, failures },
+          channel,
+          reason: result.error.message.slice(0, REASON_LENGTH),
+          retryAtMs: Math.floor(ports.clock.wallMs()) + delayMs,
+          isStuck,
+          wake,
+        });
       const facts = { to: formatVirtualAddress({ kind, key }), why: result.error.message, delayMs };
-      log[delayMs === RETRY_MS_MAX ? 'warn' : 'debug'](
-        'durable message not delivered; will retry',
-        facts,
-      );
-      await this.#pause(delayMs);
+      log[isStuck ? 'warn' : 'debug']('durable message not delivered; will retry', facts);
+      await this.#backOff(delayMs, woken);
     }
     this.#sending.delete(queue);
-    this.undelivered.delete(queue);
+    this.blocked.queues.delete(queue);
   }
 
-  /** Short steps, so that no timer outlives the partition by long. */
-  async #pause(delayMs: number): Promise<void> {
-    const { partition, timers } = this.#parts;
+  /** Waits in short steps, so that no timer outlives the partition by long. */
+  async #backOff(delayMs: number, woken: Promise<void>): Promise<void> {
+    const { partition, ports } = this.#parts;
     for (let leftMs = delayMs; leftMs > 0 && !partition.failure; leftMs -= 1_000)
-      await sleep(timers, Math.min(leftMs, 1_000));
+      if ((await within(ports.timers, Math.min(leftMs, 1_000), woken)) !== 'late') return;
   }
 
   #first(from: string, to: string): readonly [field: string, text: string] | undefined {

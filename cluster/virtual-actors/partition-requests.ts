@@ -1,23 +1,27 @@
-/** Serves the requests that read a partition's actors without activating them, and those that import and erase actors. */
+/** Serves the requests that read a partition's actors without activating them, and those that import, repair and erase actors. */
 
 import {
   type ActorEventPage,
   type ActorInspection,
   type ActorListing,
   errorOf,
+  type FailingWorkList,
+  type RepairResult,
   valueIn,
   within,
 } from '../../contracts/index.ts';
 import type { Row } from '../../store/index.ts';
-import type { Activation, ActivationHome } from './activations.ts';
 import type { StoredState } from './actor-record.ts';
 import type { Backlog, Ticket } from './backlog.ts';
 import { type CensusPage, type CensusRequest, countPage } from './census.ts';
 import { lastEventIn, readEvents } from './event-feed.ts';
+import { FAILURES_MIN, type FailingRows } from './failing-rows.ts';
+import { failingWorkIn } from './failing-work.ts';
 import type { HostedType } from './hosted-type.ts';
 import { DUE } from './live-actor.ts';
 import { messageDeletions } from './outbox.ts';
 import type { Reminder } from './reminders.ts';
+import { isPaused, type RepairHome, type RepairRequest, Repairs } from './repairs.ts';
 import {
   compareTexts,
   FIELD,
@@ -43,6 +47,9 @@ export interface Requests {
   ];
   /** Counts one page of the durable actors whose keys start with a prefix. */
   readonly $census: readonly [CensusRequest, CensusPage];
+  /** Lists all failing work of one actor, or without a key what keeps failing among the keys with a prefix. */
+  readonly $failing: readonly [prefix: string, FailingWorkList];
+  readonly $repair: readonly [RepairRequest, RepairResult];
   /** Stores an actor's rows, and replies with false if the partition has that actor already. */
   readonly $import: readonly [readonly Row[], boolean];
   /** Returns the size of a tenant's actors. */
@@ -58,6 +65,8 @@ const REQUESTS: ReadonlySet<string> = new Set<keyof Requests>([
   '$inspect',
   '$list',
   '$census',
+  '$failing',
+  '$repair',
   '$import',
   '$measure',
   '$erase',
@@ -66,8 +75,8 @@ const REQUESTS: ReadonlySet<string> = new Set<keyof Requests>([
 
 export const isRequest = (type: string): type is keyof Requests => REQUESTS.has(type);
 
-interface Home extends ActivationHome {
-  readonly activationOf: (key: string) => Activation | undefined;
+interface Home extends RepairHome {
+  readonly failing: FailingRows;
   readonly backlogOf: (key: string) => Backlog | undefined;
 }
 
@@ -88,16 +97,19 @@ function methodOf({ type, payload }: Pick<Ticket, 'type' | 'payload'>): string {
 export class PartitionRequests {
   readonly #home: Home;
   readonly #type: HostedType;
+  readonly #repairs: Repairs;
   /** The subscribers that wait for each actor's next event. */
   readonly #waiting = new Map<string, Set<() => void>>();
 
   constructor(home: Home, type: HostedType) {
     this.#home = home;
     this.#type = type;
+    this.#repairs = new Repairs(home, type);
   }
 
   /** Never rejects. */
   async serve(type: keyof Requests, key: string, payload: unknown): Promise<VirtualAnswer> {
+    if (type === '$repair') return this.#repairs.serve(key, payload as RepairRequest);
     let answer: VirtualAnswer;
     try {
       const value = await this.#serve(type, key, payload as never);
@@ -124,6 +136,7 @@ export class PartitionRequests {
   #serve(type: keyof Requests, key: string, payload: never): unknown {
     if (type === '$events') return this.#events(key, payload);
     if (type === '$inspect') return this.#inspect(key);
+    if (type === '$failing') return this.#failing(key, payload);
     if (type === '$census') return this.#census(payload);
     if (type === '$measure') return bytesOfTenant(this.#home.partition.rows, payload);
     if (type === '$erase') return this.#erase(payload);
@@ -157,10 +170,12 @@ export class PartitionRequests {
   #inspect(key: string): ActorInspection {
     const view = this.#written(key);
     let isTruncated: true | undefined;
-    const valuesOf = <T>(prefix: string): T[] => {
+    const valuesOf = <T>(prefix: string): (T & { readonly id: string })[] => {
       const rows = [...Iterator.from(view.range(withPrefix(prefix))).take(LIST_MAX + 1)];
       if (rows.length > LIST_MAX) isTruncated = true;
-      return rows.slice(0, LIST_MAX).map(([, text]) => JSON.parse(text));
+      return rows
+        .slice(0, LIST_MAX)
+        .map(([field, text]) => ({ id: field.slice(prefix.length), ...JSON.parse(text) }));
     };
     const reminders = valuesOf<Reminder>(FIELD.reminder).map(
       ({ name, dueAtMs, everyMs, payload, retry }) => ({
@@ -170,6 +185,7 @@ export class PartitionRequests {
         payload,
         failures: retry?.failures,
         reason: retry?.reason,
+        retryAtMs: retry?.atMs,
       }),
     );
     const backlog = this.#home.backlogOf(key);
@@ -177,6 +193,7 @@ export class PartitionRequests {
     const inspection = {
       ...this.#listing(key),
       ...readField<StoredState>(view, FIELD.state),
+      paused: readField(view, FIELD.paused),
       reminders,
       failedMessages: valuesOf<FailedMessage>(FIELD.failedMessage),
       isTruncated,
@@ -188,6 +205,33 @@ export class PartitionRequests {
     };
     // A local caller gets the same plain data as a remote one.
     return JSON.parse(JSON.stringify(inspection));
+  }
+
+  #failing(only: string, prefix: string): FailingWorkList {
+    const { definition, hasTenants } = this.#type;
+    const { keys, isTruncated } =
+      only === '' ? this.#home.failing.keysWith(prefix) : { keys: [only], isTruncated: false };
+    const all = keys.values().flatMap((key) => {
+      const view = this.#written(key);
+      const actor = { kind: definition.kind, key, isPaused: isPaused(view) };
+      return failingWorkIn(view, hasTenants)
+        .filter(({ failures }) => only !== '' || failures >= FAILURES_MIN)
+        .map((work) => ({ ...actor, ...work }));
+    });
+    const { blocked } = this.#home.outbox;
+    const sent =
+      only === '' ? blocked.search({ prefix }, FAILURES_MIN) : blocked.search({ key: only });
+    // The pause of a sender does not hold up what it has sent.
+    const undelivered = sent.found.map(({ work }) => ({
+      kind: definition.kind,
+      isPaused: false,
+      ...work,
+    }));
+    const failing = [...all.take(LIST_MAX + 1), ...undelivered];
+    return {
+      failing: failing.slice(0, LIST_MAX),
+      isTruncated: isTruncated || sent.isTruncated || failing.length > LIST_MAX,
+    };
   }
 
   #list({ prefix, after, limit }: Requests['$list'][0]): readonly ActorListing[] {

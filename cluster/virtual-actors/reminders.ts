@@ -20,9 +20,16 @@ export interface Reminder {
   readonly isOptional?: true;
   /** The `traceparent` of the turn that has set it, to which the trace of each firing links. */
   readonly setBy?: string | undefined;
-  /** Set while a firing that has failed waits for its retry. */
+  /** The handler of a failure event has caused the turn that has set it. */
+  readonly handlesFailure?: true;
+  /** Set while a firing that has failed waits for its retry. `isPublished` means that its failure event is stored. */
   readonly retry?:
-    | { readonly failures: number; readonly atMs: number; readonly reason?: string }
+    | {
+        readonly failures: number;
+        readonly atMs: number;
+        readonly reason?: string;
+        readonly isPublished?: true | undefined;
+      }
     | undefined;
 }
 
@@ -42,6 +49,7 @@ export function withReminder(
     readonly nonce?: string;
     readonly setBy?: string;
     readonly isOptional?: boolean | undefined;
+    readonly handlesFailure?: boolean;
     /** The reminder that is firing, whose sequence continues if it is set again. */
     readonly fired?: Reminder | undefined;
   },
@@ -74,6 +82,7 @@ export function withReminder(
     payload,
     ...(request.setBy && { setBy: request.setBy }),
     ...(request.isOptional && { isOptional: true }),
+    ...(request.handlesFailure && { handlesFailure: true }),
   };
   return success([...others, reminder]);
 }

@@ -27,10 +27,12 @@ export interface Cause {
   readonly origin?: MessageOrigin | undefined;
   /** The number of earlier attempts, all of which have failed. */
   readonly failures?: number | undefined;
+  /** The event about those failures has been stored. */
+  readonly isPublished?: true | undefined;
   /** Records, with the handler's changes, that the cause has been dealt with. */
   readonly consume?: (data: TurnData) => void;
   /** Records a retry, in place of the changes of a turn that has failed. */
-  readonly postpone?: (data: TurnData, error: SkeinError) => void;
+  readonly postpone?: (data: TurnData, error: SkeinError, isPublished?: true) => void;
   /** Returns the delay of that retry. */
   readonly retryInMs?: (error: SkeinError) => number;
 }
@@ -42,6 +44,8 @@ export interface FailedMessage {
   readonly failures: number;
   readonly retryAtMs: number;
   readonly reason: string;
+  /** Its failure event has been stored. */
+  readonly isPublished?: true | undefined;
   readonly origin?: MessageOrigin | undefined;
 }
 
@@ -115,7 +119,9 @@ export function dueCause(field: string, parts: CauseParts): Cause | undefined {
     origin: failed.origin,
     failures: failed.failures,
     consume: (data) => data.set(field, null),
-    postpone: (data, error) => postponeMessage(data, messageId, failed, error, parts),
+    isPublished: failed.isPublished,
+    postpone: (data, error, isPublished) =>
+      postponeMessage(data, messageId, { ...failed, isPublished }, error, parts),
     retryInMs: (error) => messageDelayMs(failed.failures + 1, error),
   };
 }
@@ -139,6 +145,7 @@ function reminderCause(fired: Reminder | undefined, parts: CauseParts): Cause | 
     type: name,
     fired,
     failures: fired.retry?.failures,
+    isPublished: fired.retry?.isPublished,
     handle: (state, context) => {
       // The reminder is kept, because the definition that has set it may return.
       if (!handler && !fired.isOptional)
@@ -150,9 +157,12 @@ function reminderCause(fired: Reminder | undefined, parts: CauseParts): Cause | 
       if (next) data.setReminder(next, true);
       else data.cancelReminder(name);
     },
-    postpone: (data, error) => {
+    postpone: (data, error, isPublished) => {
       const reason = error.message.slice(0, REASON_LENGTH);
-      data.setReminder({ ...fired, retry: { failures, atMs: nowMs() + delayMs, reason } }, true);
+      data.setReminder(
+        { ...fired, retry: { failures, atMs: nowMs() + delayMs, reason, isPublished } },
+        true,
+      );
     },
     retryInMs: () => delayMs,
   };
@@ -187,14 +197,20 @@ const handleOnce =
 function postponeMessage(
   data: TurnData,
   messageId: string,
-  { type, payload, origin, failures: before }: Omit<FailedMessage, 'retryAtMs' | 'reason'>,
+  {
+    type,
+    payload,
+    origin,
+    isPublished,
+    failures: before,
+  }: Omit<FailedMessage, 'retryAtMs' | 'reason'>,
   error: SkeinError,
   { nowMs }: CauseParts,
 ): void {
   const failures = before + 1;
   const retryAtMs = nowMs() + messageDelayMs(failures, error);
   const reason = error.message.slice(0, REASON_LENGTH);
-  const failed = { type, payload, origin, failures, retryAtMs, reason };
+  const failed = { type, payload, origin, failures, retryAtMs, reason, isPublished };
   data.set(FIELD.failedMessage + messageId, JSON.stringify(failed), retryAtMs);
 }
 

@@ -95,7 +95,8 @@ export class TurnData {
   /** Deletes the state, the storage, the reminders and the failed messages. */
   erase(): void {
     const fields = Array.from(this.#view.range(OWN_FIELDS), ([field]) => field);
-    for (const field of fields) this.set(field, null);
+    // An operator may have paused the actor during this turn.
+    for (const field of fields) if (field !== FIELD.paused) this.set(field, null);
     this.#size = 0;
   }
 

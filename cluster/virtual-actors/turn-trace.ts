@@ -3,13 +3,15 @@
  * does a message at the end of a long chain.
  */
 import {
+  afterTrace,
   type CorrelationId,
   causedBy,
+  endsTrace,
   type IdSource,
   inTraceOfCaller,
   isCorrelationId,
   isTraceHeaders,
-  TRACE_HOPS_MAX,
+  markedAsHandler,
   type TraceContext,
   type TraceHeaders,
 } from '../../contracts/index.ts';
@@ -22,30 +24,37 @@ export interface MessageOrigin {
   readonly callerTrace?: TraceHeaders | undefined;
   /** Whether a step of a run waits for the turn. */
   readonly isStep?: boolean;
-  /** The length of the chain of durable messages that ends with this one, within its trace. Default: 0. */
-  readonly hops?: number;
 }
 
 export interface TurnTrace {
   /** The turn's own span. */
   readonly context: TraceContext;
   readonly callerTrace: TraceHeaders | undefined;
-  readonly hops: number;
   /** The `traceparent` of the sender, if the turn has left its trace. */
   readonly link?: string | undefined;
 }
 
 export function beginTurnTrace(origin: MessageOrigin | undefined, ids: IdSource): TurnTrace {
-  const { callerTrace, hops = 0 } = origin ?? {};
-  if (hops > TRACE_HOPS_MAX)
-    return { ...beginTurnTrace(undefined, ids), link: callerTrace?.traceparent };
+  const callerTrace = origin?.callerTrace;
+  // A step's turn is stored with its run. Whatever the turn sends starts the new trace.
+  if (!origin?.isStep && endsTrace(callerTrace))
+    return {
+      ...beginTurnTrace({ callerTrace: afterTrace(callerTrace) }, ids),
+      link: callerTrace.traceparent,
+    };
   const correlationId =
     origin?.correlationId ?? inTraceOfCaller(ids.generateTraceId() as CorrelationId, callerTrace);
   return {
     context: { correlationId, spanId: ids.generateSpanId(), sampled: false },
     callerTrace,
-    hops,
   };
+}
+
+/** Returns the origin of a reminder that a failure handler has caused: a new trace that has the handler's mark. */
+export function handlerOrigin(ids: IdSource): MessageOrigin {
+  const correlationId = ids.generateTraceId() as CorrelationId;
+  const root = causedBy({ correlationId, spanId: ids.generateSpanId() }, undefined);
+  return { correlationId, callerTrace: markedAsHandler(root) };
 }
 
 /** Returns the origin of a message that the span `trace` sends. */
@@ -57,16 +66,10 @@ export const originOf = (trace: TraceContext, caller?: TraceHeaders): MessageOri
 /** Checks an origin that another node has sent. An invalid one must not cost the message. */
 export function readOrigin(given: unknown): MessageOrigin | undefined {
   if (typeof given !== 'object' || given === null) return undefined;
-  const {
-    correlationId: id,
-    callerTrace,
-    isStep,
-    hops,
-  } = given as Readonly<Record<string, unknown>>;
+  const { correlationId: id, callerTrace, isStep } = given as Readonly<Record<string, unknown>>;
   return {
     correlationId: typeof id === 'string' && isCorrelationId(id) ? id : undefined,
     callerTrace: isTraceHeaders(callerTrace) ? callerTrace : undefined,
     isStep: isStep === true,
-    ...(typeof hops === 'number' && { hops }),
   };
 }

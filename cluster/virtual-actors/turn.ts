@@ -7,6 +7,7 @@ import {
   type Clock,
   causedBy,
   failure,
+  handlesFailure,
   type Log,
   plainCopy,
   type Random,
@@ -15,7 +16,7 @@ import {
 } from '../../contracts/index.ts';
 import type { NewEvent } from './event-feed.ts';
 import type { FencingToken } from './fencing-token.ts';
-import type { OutgoingMessage } from './outbox.ts';
+import { type OutgoingMessage, RUNS_KIND } from './outbox.ts';
 import { type Reminder, withReminder } from './reminders.ts';
 import type { NewReceipt } from './stored-receipts.ts';
 import { invalid, type TurnData } from './turn-data.ts';
@@ -45,6 +46,7 @@ export interface TurnOptions {
   /** The reminder or the durable message that has caused the turn, if one has. */
   readonly fired: Reminder | undefined;
   readonly messageId: string | undefined;
+  readonly isRetry: boolean;
 }
 
 const NONCE_BYTES = 6;
@@ -88,6 +90,7 @@ export class Turn {
       trace,
       callerTrace,
       messageId,
+      isRetry: options.isRetry,
       deadlineMs: options.deadlineMs,
       queued: options.queued,
       meter: options.meter,
@@ -121,6 +124,7 @@ export class Turn {
           fired,
           isOptional,
           setBy: causedBy(trace, callerTrace).traceparent,
+          handlesFailure: handlesFailure(callerTrace),
         };
         const before = data.reminder(name);
         for (const set of valueIn(withReminder(before ? [before] : [], wanted, clock.wallMs())))
@@ -130,7 +134,7 @@ export class Turn {
       listReminders: () =>
         this.#data()
           .reminders()
-          .map(({ setBy: _, ...reminder }) => reminder),
+          .map(({ setBy: _, handlesFailure: __, ...reminder }) => reminder),
       publish: (type, given = null) => {
         const payload = this.#data().copy('payload', given) ?? null;
         return options.lastEvent() + this.events.push([checkType(type), payload]);
@@ -140,8 +144,9 @@ export class Turn {
         const { kind, key: receiver } = Object(to) as typeof to;
         const refused = checkAddress(kind, receiver);
         if (refused) valueIn(refused);
-        const origin = { ...originOf(trace, callerTrace), hops: options.trace.hops + 1 };
-        this.sends.push({ kind, key: receiver, type: checkType(type), payload, origin });
+        const origin = originOf(trace, callerTrace);
+        const from = kind === RUNS_KIND ? undefined : options.key;
+        this.sends.push({ kind, key: receiver, type: checkType(type), payload, origin, from });
       },
       tell: (handle, type, given) => {
         this.#data();

@@ -11,7 +11,9 @@ import {
   type Log,
   type Metered,
   type Random,
+  type Result,
   type SkeinError,
+  skeinError,
   type TraceContext,
   type TraceHeaders,
   type VirtualStorage,
@@ -124,6 +126,11 @@ export interface VirtualContext {
    */
   readonly messageId?: string | undefined;
   /**
+   * Whether an earlier attempt of this turn's reminder or durable message has failed.
+   * @internal
+   */
+  readonly isRetry?: boolean | undefined;
+  /**
    * Publishes an event to the actor's subscribers once this turn is durable, and returns its
    * sequence. Skein always sets it.
    * @throws SkeinException with ARGUMENT_INVALID.
@@ -218,6 +225,12 @@ export interface VirtualActorDefinition<S, H extends VirtualHandlers<S>> {
   readonly pipelined?: boolean;
   /** @internal Returns the time limit of a turn, which for a package depends on its current version. */
   readonly turnMs?: () => number | undefined;
+  /** @internal Returns what to store when an operator replaces a state. Default: the given state. */
+  readonly adoptState?: (
+    key: string,
+    given: Json,
+    before: Json | undefined,
+  ) => Promise<Result<object>>;
   /** @internal Decides when a due reminder enters the mailbox of its actor, which handles other messages until then. */
   readonly paceDue?: <T>(fire: () => T | Promise<T>) => Promise<T>;
   /**
@@ -256,6 +269,7 @@ const DEFINITION_OPTIONS = knownOptions<VirtualActorDefinition<object, VirtualHa
   pipelined: true,
   turnMs: true,
   paceDue: true,
+  adoptState: true,
   receive: true,
   reminders: true,
   otherReminder: true,
@@ -349,3 +363,8 @@ export type VirtualAnswer =
   | { readonly kind: 'unknown'; readonly error: SkeinError };
 
 export const notHere = (reason: string): VirtualAnswer => ({ kind: 'not-here', reason });
+
+export const refuseAsPaused = (actor: string): VirtualAnswer => ({
+  kind: 'refused',
+  error: skeinError('ACTOR_PAUSED', { actor }),
+});

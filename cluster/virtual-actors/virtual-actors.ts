@@ -37,6 +37,7 @@ import { ActivationBudget } from './activations.ts';
 import { type ActorQueries, actorQueries } from './actor-queries.ts';
 import type {
   HotActor,
+  RefusedCall,
   ReportedActor,
   TurnObserver,
   VirtualActorStatistics,
@@ -50,6 +51,7 @@ import { checkMigrations } from './migrations.ts';
 import { RUNS_KIND, type SendDurable } from './outbox.ts';
 import { type ActorStorageOptions, openPlacement } from './placement/open-placement.ts';
 import { RecentTurns } from './recent-turns.ts';
+import { RepairRequests } from './repair-requests.ts';
 import { type Route, type RoutedMessage, Router } from './router.ts';
 import { StandaloneActors } from './standalone-actors.ts';
 import { TenantActors } from './tenant-actors.ts';
@@ -96,6 +98,8 @@ export interface VirtualActorsOptions extends ActorStorageOptions {
   readonly receiptsMs?: number | undefined;
   /** @internal Decides whether a turn of a durable actor may add this much data. */
   readonly admitGrowth?: ((key: string, bytes: number) => Result<void>) | undefined;
+  /** @internal Returns whether `sendToRuns` gets a notice about each reminder and message that keeps failing. */
+  readonly publishesFailures?: (() => boolean) | undefined;
   /**
    * Delivers a durable message for a run. After a failure it is called again.
    * @internal
@@ -151,6 +155,7 @@ const OPEN_OPTIONS = knownOptions<VirtualActorsOptions>({
   receiptsMs: true,
   admitGrowth: true,
   sendToRuns: true,
+  publishesFailures: true,
   patienceMs: true,
   handOverAfterMs: true,
   activeMiB: true,
@@ -187,6 +192,8 @@ export class VirtualActors {
     () => this.queries.kinds(),
   );
   /** @internal */
+  readonly repairs: RepairRequests = new RepairRequests(() => this.#opened());
+  /** @internal */
   readonly failureLog: FailureLog;
   readonly #recentTurns = new RecentTurns();
   readonly #options: VirtualActorsOptions;
@@ -195,6 +202,7 @@ export class VirtualActors {
   /** The types that are being unregistered, whose partitions are still held. */
   readonly #leaving = new Map<string, Promise<void>>();
   readonly #turnListeners = new Set<TurnListener>();
+  readonly #refusalListeners = new Set<(call: RefusedCall) => void>();
   readonly #terms: LeaseTerms;
   readonly #budget: ActivationBudget;
   #opening: Promise<Result<Router>> | undefined;
@@ -273,6 +281,14 @@ export class VirtualActors {
   observeTurns(listener: TurnListener): () => void {
     this.#turnListeners.add(listener);
     return () => void this.#turnListeners.delete(listener);
+  }
+
+  /**
+   * Passes every call that an overloaded actor of this node refuses to `listener`. Skein's own actors are left out.
+   * @internal
+   */
+  observeRefusals(listener: (call: RefusedCall) => void): void {
+    this.#refusalListeners.add(listener);
   }
 
   /**
@@ -505,6 +521,9 @@ export class VirtualActors {
         if (report.hasErased) this.#recentTurns.deleteActor(report.address);
         else this.#recentTurns.add(report);
         for (const listener of this.#turnListeners) listener(report);
+      },
+      onRefusal: (call) => {
+        for (const listener of this.#refusalListeners) listener(call);
       },
     });
   }

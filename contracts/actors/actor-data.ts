@@ -59,6 +59,8 @@ export interface ActorInspection extends ActorListing {
   /** Undefined if the actor has stored none. */
   readonly state?: Json;
   readonly stateVersion?: number;
+  /** Set while an operator has paused the actor. */
+  readonly paused?: { readonly atMs: number; readonly by: string };
   /** The first 1,000 reminders, by name. */
   readonly reminders: readonly {
     readonly name: string;
@@ -69,9 +71,13 @@ export interface ActorInspection extends ActorListing {
     readonly failures?: number;
     /** Why it has last failed. */
     readonly reason?: string;
+    /** When its failed firing is retried. */
+    readonly retryAtMs?: number;
   }[];
   /** The first 1,000 durable messages whose turn failed, and which are being retried. */
   readonly failedMessages: readonly {
+    /** Selects it for a retry or a discard. A node of an earlier release does not report it. */
+    readonly id?: string;
     readonly type: string;
     readonly payload?: Json;
     readonly failures: number;

@@ -79,9 +79,10 @@ export type TurnCause =
       readonly isOptional?: true;
     };
 
-/** Asks the code for its shape, or for a state in the state version `to`. Neither calls a handler. */
+/** Asks the code for its shape, for a state in the state version `to`, or to adopt a state as its own. None calls a handler. */
 export type InspectionCause =
   | { readonly kind: 'describe' }
+  | { readonly kind: 'adopt' }
   | { readonly kind: 'convert'; readonly to: number };
 
 const names = Type.Array(Type.String());

@@ -51,6 +51,8 @@ export function adviceFor({ code, message, details }: SkeinError): string {
     return 'This limit cannot be raised. `skein runs retry ID` resumes the run with a fresh budget. A workflow suits longer work than a plan.';
   if (code === 'OVERLOADED' && capacity === 'concurrent requests')
     return 'This limit cannot be raised. Send fewer requests at once, and close event streams and long polls that are no longer needed.';
+  if (code === 'OVERLOADED' && capacity === 'unfinished jobs')
+    return 'Wait for a job to finish, or cancel one. `skein runs jobs` lists them.';
   if (code === 'OVERLOADED' && capacity === 'unfinished erasures')
     return 'Wait for an erasure to finish. One erasure by label can cover many runs.';
   if (code === 'QUOTA_EXCEEDED' && String(quota).startsWith('bytes of'))

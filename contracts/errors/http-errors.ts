@@ -18,6 +18,7 @@ export type TenantCapacity =
   | 'concurrent requests'
   | 'subscriptions on this gateway'
   | 'unfinished erasures'
+  | 'unfinished jobs'
   | 'bytes of waiting events';
 
 export const HTTP_ERRORS = {
@@ -77,6 +78,15 @@ export const HTTP_ERRORS = {
   )<{ id: string }>(
     (d) => `the tenant has no erasure ${d.id}`,
     'A report is kept for seven days. The audit log records every erasure.',
+  ),
+  JOB_NOT_FOUND: row(
+    'input',
+    404,
+    2,
+    'final',
+  )<{ id: string }>(
+    (d) => `job ${d.id} was not found`,
+    "Name the same tenant as the job's filter did, or none for a job on all tenants. The newest 100 reports are kept for 30 days.",
   ),
   QUOTA_EXCEEDED: row(
     'input',

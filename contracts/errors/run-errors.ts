@@ -63,7 +63,7 @@ export const RUN_ERRORS = {
   ),
   TRACE_NOT_FOUND: missing<{ correlationId: string }>(
     (d) => `no trace was found for ${d.correlationId}`,
-    'List the traces with `skein traces`. A trace is deleted when the retention period of its run ends, and a busy node keeps those of only some actor turns.',
+    'List the traces with `skein traces`. A trace is deleted when the retention period of its run ends, or when the run or its tenant is erased, and a busy node keeps those of only some actor turns.',
   ),
 
   CONDITION_FAILED: runError<{ step: string; when: string; reason: string }>(

@@ -115,6 +115,19 @@ export const STATE_ERRORS = {
     (d) => `no actor type ${d.kind} was found`,
     'Check the name, and that a node hosts the type. A trusted type that is not exposed is visible only to operators.',
   ),
+  ACTOR_PAUSED: row(
+    'delivery',
+    409,
+    1,
+    'final',
+  )<{ actor: string }>(
+    (d) => `the actor ${d.actor} is paused, so the request was not processed`,
+    '`skein actors show KIND KEY` shows who has paused it, and `skein actors resume KIND KEY` resumes it. Its reminders and durable messages wait until then.',
+  ),
+  FAILING_WORK_NOT_FOUND: missing<{ actor: string; work: string }>(
+    (d) => `the actor ${d.actor} has no failing ${d.work}`,
+    'It may have succeeded or been discarded meanwhile. `skein actors failing KIND KEY` lists what is failing.',
+  ),
   ACTOR_NOT_EXPOSED: denied<{ kind: string; hidden: string }>(
     (d) => `the program that hosts the actor type ${d.kind} does not expose ${d.hidden}`,
     'Change the option `expose` with which the program registers the type, on every node that hosts it. For example: `register(definition, { expose: true })`.',
@@ -175,7 +188,7 @@ export const STATE_ERRORS = {
   )<{ actor: string; from: number; to: number; reason: string }>(
     (d) =>
       `the state of ${d.actor} cannot be migrated from version ${d.from} to ${d.to}: ${d.reason}`,
-    'The stored state is unchanged. Deploy a definition whose version is at least that of the state, with a working migration for each step.',
+    'The stored state is unchanged. Deploy a definition whose version is at least that of the state, with a working migration for each step, or replace the state with `skein actors set-state`.',
   ),
   VIRTUAL_STATE_INVALID: row(
     'actor',

@@ -93,7 +93,9 @@ export const WORKFLOW_ERRORS = {
     (d) => `${d.of} has ${d.found} at ${d.pointer || '/'}, which is not supported there`,
     'Workflows and tools exchange JSON, Date, Map, Set, BigInt, Uint8Array, ArrayBuffer and errors. Skills and actors take only JSON. Convert the value at that path.',
   ),
-  TOOL_THREW: runError<Thrown & { tool: string; retryAfterMs?: number }>(
+  TOOL_THREW: runError<
+    Thrown & { tool: string; retryAfterMs?: number; at?: string; stack?: string }
+  >(
     (d) => `${d.tool} threw ${thrownText(d)}`,
     'A function of your application threw this error. The call’s `retry` option applies, unless the error has `retryable: false` or the tool declares `effects: "once"`.',
   ),

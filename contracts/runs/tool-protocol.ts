@@ -64,6 +64,8 @@ export interface ToolRequest {
   readonly runId: string;
   readonly tenant: string;
   readonly correlationId: string;
+  /** What the caller of the run has said about itself. */
+  readonly callerContext?: Readonly<Record<string, string>>;
   /** The last progress of the earlier attempts. */
   readonly progress?: Json;
   /** Set for a long call. A replica that is stopping interrupts it after this time. */
@@ -87,7 +89,7 @@ export interface ToolProgress {
 /** How an attempt has ended. Values are in the form of `encodeValue`. */
 export type ToolReply =
   | { readonly output: Json }
-  /** `error` has the properties of an `Error`, and `thrown` is any value. */
+  /** `error` has the properties of an `Error`, and `thrown` is any value. An error may have a `stack` in V8's format. */
   | { readonly error: Readonly<Record<string, Json>> }
   | { readonly thrown: Json }
   | { readonly interrupted: true }

@@ -55,6 +55,12 @@ export const DeployRequestSchema = Type.Object(
           'Takes all new work from a stored version. If it is current, the previous one returns.',
       }),
     ),
+    isLocked: Type.Optional(
+      Type.Boolean({
+        description:
+          'Locks the deployment with this upload, so that only an admin key can change it or read its files. It needs an admin key.',
+      }),
+    ),
     dryRun: Type.Optional(
       Type.Boolean({ description: 'Reports the impact, and neither stores nor changes anything.' }),
     ),

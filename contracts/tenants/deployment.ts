@@ -134,6 +134,8 @@ export interface PackageDeployment extends DeploymentVersion {
     readonly actor?: { readonly kinds: readonly string[] };
   };
   readonly access: ToolAccess;
+  /** The code is the platform's, and not the tenant's. */
+  readonly isLocked?: true;
 }
 
 /** Returns `NAME@VERSION`. */

@@ -1,7 +1,9 @@
 /** The schemas of requests about events, schedules and webhooks. */
+
 import Type, { type Static } from 'typebox';
 import { ScheduleSchema } from '../config/schedules-file.ts';
 import { timeSpan, timeSpanOrNone } from '../config/settings.ts';
+import { CarriedContextSchema } from '../runs/caller-context-schema.ts';
 import { CALLER_ID_LENGTH_MAX } from '../runs/caller-id.ts';
 import { closed } from '../validation/check.ts';
 import { EVENT_NAME, EVENT_NAME_CHARACTERS } from './triggers.ts';
@@ -32,6 +34,7 @@ export const EventSchema = Type.Object(
     payload: Type.Optional(Type.Unknown({ description: 'The input of the workflows.' })),
     labels,
     startBy: Type.Optional(StartBySchema),
+    context: Type.Optional(CarriedContextSchema),
   },
   closed,
 );

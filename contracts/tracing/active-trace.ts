@@ -1,4 +1,6 @@
 /** Reads and continues the application's traces, without loading OpenTelemetry. */
+import type { AsyncLocalStorage } from 'node:async_hooks';
+import { handlesFailure } from './failure-mark.ts';
 
 type Carrier = Record<string, string>;
 
@@ -22,12 +24,16 @@ const getter = { keys: Object.keys, get: (carrier: Carrier, name: string) => car
 const globalApi = (): GlobalApi | undefined =>
   Reflect.get(globalThis, Symbol.for('opentelemetry.js.api.1'));
 
+/** The context of a tool that a failure handler has called. It passes on the handler's mark without OpenTelemetry. */
+let handlerCall: AsyncLocalStorage<Carrier | undefined> | undefined;
+
 /** Returns the W3C Trace Context of the active span, if there is one. */
 export function activeTrace(): Carrier | undefined {
   const api = globalApi();
   const carrier: Carrier = {};
   if (api?.context) api.propagation?.inject(api.context.active(), carrier, setter);
-  return carrier.traceparent ? carrier : undefined;
+  const own = carrier.traceparent ? carrier : undefined;
+  return handlesFailure(own) ? own : (handlerCall?.getStore() ?? own);
 }
 
 /** Makes the spans that `work` creates children of the span that these headers name. */
@@ -36,7 +42,18 @@ export function inTraceOf<T>(
   work: () => T,
 ): T {
   const { context, propagation } = globalApi() ?? {};
-  if (!traceparent || !context || !propagation) return work();
+  if (!traceparent) return work();
   const carrier = { traceparent, ...(tracestate && { tracestate }) };
-  return context.with(propagation.extract(context.active(), carrier, getter), work);
+  const marked = (): T => keepingMark(carrier, work);
+  if (!context || !propagation) return marked();
+  return context.with(propagation.extract(context.active(), carrier, getter), marked);
+}
+
+/** Runs a tool. If a failure handler has called it, the requests that it sends continue this context. */
+export function keepingMark<T>(caller: Carrier | undefined, work: () => T): T {
+  const marked = handlesFailure(caller) ? caller : undefined;
+  // Browsers load this file too, so it has no static import. Node has this function since 20.16.
+  const hooks = marked && process.getBuiltinModule?.('node:async_hooks');
+  if (hooks) handlerCall ??= new hooks.AsyncLocalStorage();
+  return handlerCall ? handlerCall.run(marked, work) : work();
 }

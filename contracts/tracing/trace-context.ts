@@ -12,3 +12,6 @@ export interface TraceContext {
   /** Whether individual actor messages get spans too. Calls and waits always do. */
   readonly sampled: boolean;
 }
+
+/** Valid W3C Trace Context headers, in version 00. */
+export type TraceHeaders = { readonly traceparent: string; readonly tracestate?: string };

@@ -1,6 +1,6 @@
 /** Validates the trace context that clients and other nodes pass along with a request. */
 import Type from 'typebox';
-import { STATE_LENGTH_MAX } from './trace-headers.ts';
+import { STATE_LENGTH_MAX } from './trace-state.ts';
 
 /** The schema of `TraceHeaders`. */
 export const TraceHeadersSchema = Type.Object(

@@ -1,19 +1,11 @@
 /** Reads and writes the headers of W3C Trace Context (https://www.w3.org/TR/trace-context/). */
-import type { TraceContext } from './trace-context.ts';
-
-/** The length that the specification requires vendors to propagate. */
-export const STATE_LENGTH_MAX = 512;
-const STATE_MEMBERS_MAX = 32;
-/** When the state is too long, members above this length are dropped first. */
-const LONG_MEMBER_LENGTH = 128;
-
-/** Valid W3C Trace Context headers, in version 00. */
-export type TraceHeaders = { readonly traceparent: string; readonly tracestate?: string };
+import type { TraceContext, TraceHeaders } from './trace-context.ts';
+import { afterHop } from './trace-hops.ts';
+import { validState } from './trace-state.ts';
 
 /** Versions after 00 may append fields. A comma means that the header was sent twice. */
 const TRACEPARENT =
   /^(?!ff)([0-9a-f]{2})-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})(-[^,]*)?$/;
-const STATE_MEMBER = /^[a-z0-9][a-z0-9_*/@-]{0,255}=[ -+\--<>-~]{1,256}$/;
 /** The sampled and the random flag. Unknown flags must not be propagated. */
 const KNOWN_FLAGS = 0b11;
 const SAMPLED = 0b1;
@@ -49,17 +41,6 @@ export function isTraceHeaders(given: unknown): given is TraceHeaders {
   );
 }
 
-function validState(header: string): string {
-  const all = header.split(',').flatMap((member) => member.trim() || []);
-  if (all.length > STATE_MEMBERS_MAX || !all.every((member) => STATE_MEMBER.test(member)))
-    return '';
-  const fits = (members: readonly string[]): boolean =>
-    members.join(',').length <= STATE_LENGTH_MAX;
-  const kept = fits(all) ? all : all.filter(({ length }) => length <= LONG_MEMBER_LENGTH);
-  while (!fits(kept)) kept.pop();
-  return kept.join(',');
-}
-
 /** Returns the fields of a valid `traceparent`. */
 export function traceparentFields(traceparent: string) {
   const [, traceId = '', spanId = '', flags = ''] = traceparent.split('-');
@@ -77,7 +58,7 @@ export function causedBy(
   const { traceId, flags } = caller
     ? traceparentFields(caller.traceparent)
     : { traceId: span.correlationId, flags: UNDECIDED };
-  return { ...caller, traceparent: `00-${traceId}-${span.spanId}-${flags}` };
+  return afterHop(`00-${traceId}-${span.spanId}-${flags}`, caller);
 }
 
 /** Returns the headers for a request that leaves Skein. */

@@ -5,15 +5,10 @@
  * its random part, so the indexes of correlation IDs also find everything in a trace.
  */
 import type { CorrelationId } from '../ids.ts';
-import { type TraceHeaders, traceparentFields } from './trace-headers.ts';
+import type { TraceHeaders } from './trace-context.ts';
+import { traceparentFields } from './trace-headers.ts';
 
 const HALF = 16;
-
-/**
- * The length of a chain of actor messages, or of a workflow's continuations, that stays in one trace. A loop has no
- * end, and tracing backends refuse very large traces.
- */
-export const TRACE_HOPS_MAX = 100;
 
 /** Returns the start of the correlation IDs in a trace. */
 export const traceKeyOf = (traceId: string): string => traceId.slice(HALF);

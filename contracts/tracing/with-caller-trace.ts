@@ -1,6 +1,6 @@
 /** Passes a trace on in a request that may reach a node of release 454d930a. */
 import type { Result } from '../errors/outcome.ts';
-import type { TraceHeaders } from './trace-headers.ts';
+import type { TraceHeaders } from './trace-context.ts';
 
 /**
  * Sends a request with the field `callerTrace`. An earlier release refuses the unknown field before it acts, so the

@@ -61,13 +61,23 @@ export function fits<S extends TSchema>(schema: S): (value: unknown) => value is
 /** Picks the deepest error, because an outer one often only says that an inner one exists. */
 function firstMismatch(errors: readonly SchemaError[], value: unknown, schema: TSchema): Mismatch {
   const depth = (error: SchemaError) => error.instancePath.split('/').length;
-  const plain = errors.filter((error) => error.keyword !== 'boolean');
+  const plain = errors.filter(
+    (error) => error.keyword !== 'boolean' && !isAboutValues(error, schema),
+  );
   const [first] = [...plain].sort((a, b) => rank(a) - rank(b) || depth(b) - depth(a));
   if (!first)
     return { pointer: '/', found: preview(value), expected: 'a value that matches the schema' };
   // Describe the whole union, because the first failing alternative says nothing about the others.
   const place = first.schemaPath.replace(/\/anyOf\/\d+$/, '');
   return describe(first, value, valueAt(schema, place));
+}
+
+/** An object that takes any field has no unknown ones. Another error says what is wrong with the value. */
+function isAboutValues({ keyword, schemaPath }: SchemaError, root: TSchema): boolean {
+  return (
+    keyword === 'additionalProperties' &&
+    typeof valueAt(root, `${schemaPath}/additionalProperties`) === 'object'
+  );
 }
 
 /**

@@ -26,6 +26,14 @@ import { root } from '../run.ts';
 
 const SILENT = { level: 'silent', format: 'json' } as const;
 
+const STUCK_ACTOR = `import { defineDurableActor } from 'skein/actor';
+export default defineDurableActor({
+  kind: 'till',
+  state: () => ({ isOpen: true }),
+  methods: { open: (_state, _input, ctx) => ctx.remind('close', { afterMs: 0 }) },
+  reminders: { close: () => { throw new Error('the drawer is stuck'); } },
+});`;
+
 const POLICY = `permit (principal, action, resource) unless { action == Action::"notify.send" };
 @risk("medium") permit (principal, action == Action::"notify.send", resource);
 `;
@@ -165,6 +173,7 @@ export async function startExampleNode() {
       }),
       skillFolders: [
         write('refund.ts', REFUND_WORKFLOW),
+        write('till.ts', STUCK_ACTOR),
         join(root, 'examples/chat/room.ts'),
         join(root, 'examples/skills/basket'),
       ],

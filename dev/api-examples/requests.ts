@@ -161,6 +161,19 @@ const actors: Scenario = async (api) => {
   await api.record('listActors');
 };
 
+const repairs: Scenario = async (api) => {
+  const till = (fields: object = {}) => at('till', { key: 'front', ...fields });
+  const failing = { parameters: { kind: 'till', key: 'front' } };
+  await api.prepare('askActor', till({ type: 'open' }));
+  await api.until('listFailingActorWork', failing, (body) => body.failing.length > 0);
+  await api.record('retryActorWork', till({ reminder: 'close' }));
+  await api.record('pauseActor', till());
+  await api.record('listFailingActorWork', failing);
+  await api.record('discardActorWork', till({ reminder: 'close' }));
+  await api.record('replaceActorState', till({ state: { isOpen: false } }));
+  await api.record('resumeActor', till());
+};
+
 const models: Scenario = async (api) => {
   await api.record('listModels');
   await api.record('getModel', at('small'));
@@ -218,6 +231,12 @@ const administration: Scenario = async (api) => {
   );
   await api.record('listSecrets');
   await api.record('deleteSecret', at('crm', {}));
+  const retry = { action: 'retry', filter: { states: ['failed'] }, dryRun: true };
+  const job = (await api.record('createJob', { body: retry })).id;
+  await api.until('getJob', at(job), ({ state }) => state === 'done');
+  for (const operation of ['getJob', 'listJobRuns']) await api.record(operation, at(job));
+  await api.record('listJobs');
+  await api.record('cancelJob', at(job, {}));
   const erasure = at((await api.record('createErasure', { body: { label: 'customer=ada' } })).id);
   await api.until('getErasure', erasure, ({ state }) => state === 'done');
   await api.record('getErasure', erasure);
@@ -309,6 +328,7 @@ export const SCENARIOS: readonly Scenario[] = [
   code,
   governance,
   actors,
+  repairs,
   models,
   federation,
   administration,

@@ -40,6 +40,7 @@ export const NIGHTLY_DRILLS: readonly string[] = [
   'shop',
   'bad-release',
   'incidents',
+  'jobs',
   'tenants',
 ];
 

@@ -259,7 +259,7 @@ export class ActorTest {
    */
   async ask(type: string, payload?: Json): Promise<ActorTurn> {
     const result =
-      checkMethod(this.#manifest, this.#address, type) ??
+      checkMethod(this.#manifest, this.#key, type) ??
       readActorMessage({ skill: this.#manifest.name, key: this.#key, type, payload });
     if (result.ok) return this.#turn(causeOf(result.value), this.#reminders);
     return { result, calls: [], lines: [], thrown: undefined };
@@ -368,7 +368,7 @@ export class ActorTest {
   /** Commits everything that the turn has changed, or nothing. */
   #commit(output: TurnOutput, cause: TurnCause, before: readonly Reminder[]): Result<Json> {
     const refused =
-      failureOfUnfit(this.#address, this.#manifest, output, cause) ??
+      failureOfUnfit(this.#key, this.#manifest, output, cause) ??
       failureOfStopped(this.#manifest.name, output, cause) ??
       checkReadOnly(this.#manifest, cause, output) ??
       checkMessages(this.#manifest, output) ??

@@ -18,10 +18,11 @@ import {
   type Timers,
   within,
 } from '../../contracts/index.ts';
-import { distinctAlerts, type StandingAlert } from '../../runtime/index.ts';
+import { type Alert, distinctAlerts, type StandingAlert } from '../../runtime/index.ts';
 import type { Notify } from '../../sandbox/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 
+import { AlertContinuity } from './alert-continuity.ts';
 import { type AlertFacts, alertsIn, clusterAlerts } from './alert-rules.ts';
 import type { PeerAlerts } from './peer-alerts.ts';
 import { workAlerts } from './work-alerts.ts';
@@ -43,8 +44,8 @@ export interface AlertsParts {
   }) => Promise<Omit<AlertFacts, 'down'>>;
   /** Evaluations are skipped while this is false, as it is early in a node's start. */
   readonly canObserve?: () => boolean;
-  /** Returns the alerts that the other nodes evaluate. */
-  readonly fromOthers?: () => Promise<PeerAlerts>;
+  /** Returns the alerts that the other nodes evaluate. With `isCached`, they answer from their last evaluation. */
+  readonly fromOthers?: (isCached?: boolean) => Promise<PeerAlerts>;
 }
 
 const EVALUATION_INTERVAL_MS = 15_000;
@@ -70,6 +71,7 @@ interface TrackedAlert extends Omit<StandingAlert, 'isTold'> {
 export class Alerts {
   readonly #parts: AlertsParts;
   readonly #tracked = new Map<string, TrackedAlert>();
+  readonly #continuity: AlertContinuity;
   #down: readonly DownNode[] = [];
   /** The nodes that ask at the same time share one observation. */
   #sharing: Promise<readonly StandingAlert[] | 'late'> | undefined;
@@ -77,27 +79,26 @@ export class Alerts {
 
   constructor(parts: AlertsParts) {
     this.#parts = parts;
+    this.#continuity = new AlertContinuity(parts.clock);
     this.#scheduleEvaluation();
   }
 
   /** Returns the alerts whose conditions hold now on any node, notified or not, oldest first. */
   readonly list = async (): Promise<readonly StandingAlert[]> => {
     const [own, others] = await Promise.all([this.#holding(alertsIn), this.#parts.fromOthers?.()]);
-    return distinctAlerts([...own, ...(others?.alerts ?? [])]);
+    return distinctAlerts(this.#continued(own, others));
   };
 
   /** Returns the alerts that this node evaluates. If that is slow, as when another node hangs, the last evaluation answers. */
-  readonly ofNode = async (): Promise<readonly StandingAlert[]> => {
+  readonly ofNode = async (isCached = false): Promise<readonly StandingAlert[]> => {
+    if (isCached) return this.#lastFound();
     this.#sharing ??= this.#holding(alertsIn)
       .catch(() => 'late' as const)
       .finally(() => {
         this.#sharing = undefined;
       });
     const fresh = await within(this.#parts.timers, FRESH_MS, this.#sharing);
-    if (fresh !== 'late') return fresh;
-    return [...this.#tracked.values()].flatMap(({ streak, isOfCluster: _, ...alert }) =>
-      streak > 0 ? alert : [],
-    );
+    return fresh === 'late' ? this.#lastFound() : fresh;
   };
 
   /** Returns the alerts about the cluster, or none if another node evaluates them. */
@@ -127,11 +128,29 @@ export class Alerts {
   }
 
   async #holding(rules: typeof alertsIn): Promise<readonly StandingAlert[]> {
-    const { clock, node, observe } = this.#parts;
-    return rules({ ...(await observe(WINDOWS)), down: this.#down }).map((alert) => {
-      const { sinceMs = clock.wallMs(), isTold = false } = this.#tracked.get(alert.name) ?? {};
-      return { ...alert, node, sinceMs, isTold };
-    });
+    return rules({ ...(await this.#parts.observe(WINDOWS)), down: this.#down }).map(this.#standing);
+  }
+
+  readonly #standing = (alert: Alert): StandingAlert => {
+    const { clock, node } = this.#parts;
+    const tracked = this.#tracked.get(alert.name);
+    const sinceMs = tracked?.sinceMs ?? this.#continuity.sinceMsOf(alert.name) ?? clock.wallMs();
+    return { ...alert, node, sinceMs, isTold: tracked?.isTold ?? false };
+  };
+
+  #lastFound(): readonly StandingAlert[] {
+    return [...this.#tracked.values()].flatMap(({ streak, isOfCluster: _, ...alert }) =>
+      streak > 0 ? alert : [],
+    );
+  }
+
+  /** Returns the alerts of all nodes, including those that are kept for a silent node. */
+  #continued(
+    own: readonly StandingAlert[],
+    others: PeerAlerts | undefined,
+  ): readonly StandingAlert[] {
+    const { alerts = [], reporters = [] } = others ?? {};
+    return this.#continuity.update([...own, ...alerts], [this.#parts.node, ...reporters]);
   }
 
   #scheduleEvaluation(): void {
@@ -148,9 +167,12 @@ export class Alerts {
   }
 
   async evaluate(): Promise<void> {
-    const { clock, node, observe, channel, log } = this.#parts;
-    const facts = { ...(await observe(WINDOWS)), down: this.#down };
-    const found = alertsIn(facts);
+    const { observe, fromOthers, channel, log } = this.#parts;
+    // A node cannot be asked once it has died, so its alerts are fetched at every evaluation.
+    const [observed, others] = await Promise.all([observe(WINDOWS), fromOthers?.(true)]);
+    const facts = { ...observed, down: this.#down };
+    const own = alertsIn(facts).map(this.#standing);
+    const found = this.#continued(own, others).slice(0, own.length);
     const ofCluster = new Set(
       [...clusterAlerts(facts), ...workAlerts(facts.work)].map(({ name }) => name),
     );
@@ -159,9 +181,9 @@ export class Alerts {
     for (const alert of found) {
       const before = this.#tracked.get(alert.name);
       const streak = Math.max(0, before?.streak ?? 0) + 1;
-      const since = { sinceMs: clock.wallMs(), isTold: false, ...before };
+      const isTold = before?.isTold ?? false;
       const isOfCluster = ofCluster.has(alert.name);
-      this.#tracked.set(alert.name, { ...since, ...alert, node, streak, isOfCluster });
+      this.#tracked.set(alert.name, { ...alert, isTold, streak, isOfCluster });
     }
     for (const alert of this.#tracked.values())
       if (!names.has(alert.name)) alert.streak = Math.min(0, alert.streak) - 1;

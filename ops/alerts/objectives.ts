@@ -161,12 +161,16 @@ export function objectivesOf(targets: Targets): readonly ObjectiveDefinition[] {
       name: 'turns',
       percent: targets.turnObjective,
       statement: 'actor turns succeed',
-      ...failedOf('skein_actor_turns_total'),
+      ...byOutcome(
+        'skein_actor_turns_total{outcome=~"failed|refused"}',
+        'skein_actor_turns_total{outcome=~"ok|failed|refused"}',
+      ),
       series: 'turns_failed',
       alert: 'SkeinActorTurns',
       pages: true,
       failuresMin: FAILURES_MIN,
-      advice: 'skein failures groups the failed turns by cause.',
+      advice:
+        'skein failures groups the failed turns by cause, and skein alerts names the hot keys that refuse calls.',
     },
     {
       name: 'starts',

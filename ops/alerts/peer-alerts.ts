@@ -56,10 +56,12 @@ export interface PeerAlerts {
   readonly alerts: readonly StandingAlert[];
   /** False if the alerts about the cluster may be missing. */
   readonly isComplete: boolean;
+  /** The nodes that have reported their own alerts. Default: none. */
+  readonly reporters?: readonly NodeId[];
 }
 
 export interface PeerAlertsParts {
-  readonly askOthers: () => Promise<readonly MemberAnswer[]>;
+  readonly askOthers: (isCached: boolean) => Promise<readonly MemberAnswer[]>;
   /** Returns the node that evaluates the alerts about the cluster, unless that is this one. */
   readonly observer: () => NodeId | undefined;
   readonly askObserver: ReturnType<typeof shareClusterAlerts>;
@@ -67,10 +69,10 @@ export interface PeerAlertsParts {
 }
 
 /** Returns a function that collects the alerts of the other nodes. */
-export function peerAlerts(parts: PeerAlertsParts): () => Promise<PeerAlerts> {
+export function peerAlerts(parts: PeerAlertsParts): (isCached?: boolean) => Promise<PeerAlerts> {
   let missingSinceMs = new Map<NodeId, number>();
-  return async () => {
-    const answers = await parts.askOthers();
+  return async (isCached = false) => {
+    const answers = await parts.askOthers(isCached);
     const alerts: StandingAlert[] = [];
     const missing = new Map<NodeId, number>();
     let isComplete = true;
@@ -85,11 +87,18 @@ export function peerAlerts(parts: PeerAlertsParts): () => Promise<PeerAlerts> {
       }
     }
     missingSinceMs = missing;
+    const reporters = answers.map(({ node }) => node).filter((node) => !missing.has(node));
     const observer = parts.observer();
     const asked = answers.find(({ node }) => node === observer);
-    if (!observer || (asked && asked.problem !== 'earlier-release')) return { alerts, isComplete };
+    // An earlier release would observe the whole cluster for each request.
+    if (isCached || !observer || (asked && asked.problem !== 'earlier-release'))
+      return { alerts, isComplete, reporters };
     const ofCluster = await parts.askObserver(observer);
-    return { alerts: [...alerts, ...(ofCluster ?? [])], isComplete: isComplete && !!ofCluster };
+    return {
+      alerts: [...alerts, ...(ofCluster ?? [])],
+      isComplete: isComplete && !!ofCluster,
+      reporters,
+    };
   };
 }
 

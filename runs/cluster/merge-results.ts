@@ -5,6 +5,7 @@ import type { ApprovalView } from '../../sandbox/index.ts';
 import { type LogFilter, type LogLine, pageOfLines } from '../../telemetry/index.ts';
 import { RUN_ORDERS } from '../history/run-order.ts';
 import type { ReportOptions, RunReport } from '../history/run-report.ts';
+import { isInStates } from '../history/run-states.ts';
 import type { RunStatisticsQuery } from '../history/run-statistics.ts';
 import type { RunFilter, RunOrder, RunSummary } from '../history/run-summary.ts';
 
@@ -58,12 +59,14 @@ export function newestRuns(
  */
 export async function withoutStaleMatches(
   found: readonly RunSummary[],
-  { state, code }: Pick<RunFilter, 'state' | 'code'>,
+  { state, states, code }: Pick<RunFilter, 'state' | 'states' | 'code'>,
   ask: (query: RunQuery & { readonly kind: 'runs' }) => Promise<readonly RunSummary[]>,
 ): Promise<readonly RunSummary[]> {
-  if ((state === undefined && code === undefined) || found.length === 0) return found;
+  if ((state ?? states ?? code) === undefined || found.length === 0) return found;
   const isLike = (run: RunSummary): boolean =>
-    (state === undefined || run.state === state) && (code === undefined || run.code === code);
+    (state === undefined || run.state === state) &&
+    (!states || isInStates(run, states)) &&
+    (code === undefined || run.code === code);
   const of = found.map(({ runId }) => runId);
   const now = new Map(
     (await ask({ kind: 'runs', of, limit: of.length })).map((run) => [run.runId, run]),

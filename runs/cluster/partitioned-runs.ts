@@ -82,6 +82,8 @@ export interface PartitionedRunsParts {
   readonly rules: RuleSources;
   /** Called about once a second while `isIsolated` is true. */
   readonly onIsolated: () => void;
+  /** Called on the leader when another node has accepted a job. */
+  readonly onJobStored: () => void;
 }
 
 /** The node's own engine. */
@@ -247,6 +249,7 @@ export class PartitionedRuns {
         approvals: { list, vote: (vote) => approvals.vote(vote) },
         query,
         isOwn,
+        onJobStored: this.#parts.onJobStored,
         rules: sources.own,
       }),
     );

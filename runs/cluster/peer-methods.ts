@@ -45,6 +45,7 @@ export interface PeerMethodParts {
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;
   /** Returns whether a node belongs to the same operator. */
   readonly isOwn: (node: NodeId) => boolean;
+  readonly onJobStored: () => void;
 }
 
 export type MethodName = keyof typeof REQUESTS;
@@ -99,6 +100,7 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
     packages: (key: RunId) => owned.packages(key),
     erase: (step: ErasureStep) => owned.erase(step),
     purge: (key: RunId) => owned.purge(key),
+    leadJobs: async () => success(parts.onJobStored()),
     storedBytes: ({ key, tenant }: { readonly key: RunId; readonly tenant: string }) =>
       owned.storedBytes(key, tenant),
     lacking: (copies: readonly CopyExtent[]) => owned.lacking(copies),

@@ -34,6 +34,9 @@ const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
 
 const selection = {
   state: some,
+  states: Type.Optional(Type.Array(text)),
+  endedSinceMs: Type.Optional(Type.Number()),
+  endedUntilMs: Type.Optional(Type.Number()),
   code: some,
   plan: some,
   skill: some,
@@ -69,6 +72,7 @@ const QuerySchema = Type.Union([
     skill: some,
     level: some,
     tenant: some,
+    codeOf: Type.Optional(Type.Object({ tenant: text, actorKinds: Type.Array(text) })),
     cursors: Type.Optional(Type.Record(text, Type.Number())),
     ...range,
     limit: Type.Number(),
@@ -237,6 +241,7 @@ export const REQUESTS = {
     }),
   ),
   purge: checker(run),
+  leadJobs: checker(run),
   storedBytes: checker(Type.Object({ key: run, tenant })),
   lacking: checker(
     Type.Array(

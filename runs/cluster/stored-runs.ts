@@ -23,9 +23,16 @@ export class StoredRuns {
     this.#parts = parts;
   }
 
-  /** Whether this node is the one that leads the erasures of the cluster. */
+  /** Whether this node is the one that leads the erasures and jobs of the cluster. */
   get isLeader(): boolean {
     return this.#parts.partitions.held(0) !== undefined;
+  }
+
+  /** Tells the leader that a job has been stored. */
+  wakeLeader(): Promise<Result<void>> {
+    const { partitions, ports } = this.#parts;
+    const key = runIdInPartition(ports.random, 0, partitions.count);
+    return this.#call(key, 'leadJobs', key);
   }
 
   erase(step: ErasureStep): Promise<Result<boolean>> {

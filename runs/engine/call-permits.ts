@@ -14,6 +14,8 @@ export interface PermitRequest {
   readonly dependency: Dependency;
   /** Returns whether the call still waits for a replica's slot, for which it keeps its permit. */
   readonly keepsPermit?: () => boolean;
+  /** The limit that the node's embedded tools share, if it has one. */
+  readonly slots?: Dependency | undefined;
 }
 
 /** The permit that a run needs after a delay of its first calls of a tool, and those of the calls that wait for it. */
@@ -35,6 +37,16 @@ export class CallPermits {
 
   /** Returns why a call must wait, and queues it. If there is no reason, `take` returns its permit. */
   check(request: PermitRequest, onChange: () => void): WaitReason | undefined {
+    const slot = this.#slotOf(request);
+    if (!slot) return this.#checkTool(request, onChange);
+    // A call takes no slot while its tool's own limits delay it, so that other tools can use that.
+    const keepsPermit = keeper(this.#limiter, slot.id, undefined);
+    const reason = this.#checkTool({ ...request, keepsPermit }, onChange);
+    if (reason) this.#limiter.withdraw(slot.id);
+    return reason ?? this.#limiter.check(slot, onChange);
+  }
+
+  #checkTool(request: PermitRequest, onChange: () => void): WaitReason | undefined {
     const start = this.#delayedStartOf(request);
     if (start) {
       start.waiting.set(request.call, onChange);
@@ -52,7 +64,9 @@ export class CallPermits {
 
   take(request: PermitRequest): Permit {
     const { wanted: tool } = request.call;
-    const permit = this.#limiter.take(this.#limitedCall(request));
+    const own = this.#limiter.take(this.#limitedCall(request));
+    const slot = this.#slotOf(request);
+    const permit = slot ? both(own, this.#limiter.take(slot)) : own;
     const start = this.#starts.get(tool);
     this.#starts.set(tool, null);
     return start ? both(permit, this.#limiter.take(start.request)) : permit;
@@ -72,6 +86,7 @@ export class CallPermits {
   withdraw(call: LiveCall): void {
     const start = this.#starts.get(call.wanted);
     this.#limiter.withdraw(this.#idOf(call));
+    this.#limiter.withdraw(this.#slotIdOf(call));
     if (!start?.waiting.delete(call) || start.waiting.size > 0) return;
     this.#limiter.withdraw(start.request.id);
     this.#starts.delete(call.wanted);
@@ -86,6 +101,25 @@ export class CallPermits {
 
   #idOf({ step, call }: LiveCall): string {
     return callIdOf(this.#run.args.runId, step.id, call);
+  }
+
+  #slotIdOf(call: LiveCall): string {
+    return `${this.#idOf(call)}/slot`;
+  }
+
+  #slotOf({ call, slots: dependency }: PermitRequest): LimitedCall | undefined {
+    if (!dependency) return undefined;
+    const { runId, tenant } = this.#run.args;
+    const runStartMs = this.#run.record.startedAtMs;
+    return {
+      dependency,
+      id: this.#slotIdOf(call),
+      runId,
+      runStartMs,
+      tenant,
+      attempt: call.attempt,
+      input: null,
+    };
   }
 
   #limitedCall({ call, dependency, keepsPermit }: PermitRequest): LimitedCall {
@@ -137,16 +171,16 @@ const keeper =
   (limiter: CallLimiter, id: string, awaitsSlot: (() => boolean) | undefined) => (): boolean =>
     limiter.reasonOf(id) !== undefined || awaitsSlot?.() === true;
 
-const both = (own: Permit, start: Permit): Permit => ({
+const both = (own: Permit, other: Permit): Permit => ({
   record: own.record,
   awaitsStart: true,
   report: own.report,
   start: () => {
     own.start();
-    start.start();
+    other.start();
   },
   release: (afterMs) => {
     own.release(afterMs);
-    start.release();
+    other.release();
   },
 });

@@ -6,6 +6,7 @@
 import type { Result, RunId, SkeinError } from '../../contracts/index.ts';
 import { traceOfStep } from '../history/run-trace.ts';
 import { childDefinition } from '../workflow/definition.ts';
+import { labelsForChild } from '../workflow/labels.ts';
 import type { LiveCall } from './live-step.ts';
 import { SUSPEND_MIN_MS } from './plan-waits.ts';
 import type { RelatedDefinition } from './run-args.ts';
@@ -115,6 +116,7 @@ export class ChildStarts {
       skill,
       input,
       isDetached,
+      labels: labelsForChild(run.record.labels ?? {}, call.child?.inheritLabels),
       step,
     });
     if (!definition.ok) return run.completeCall(call.live, call.call, definition);

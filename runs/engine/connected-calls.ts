@@ -245,10 +245,11 @@ export class ConnectedCalls {
         losses: run.recordOf(call.step.id, call.call)?.lost ?? 0,
       });
       ({ state } = end);
+      const owner = this.#tools.slots.ownerOf(delivery.replica);
       const result =
         state === 'ignored'
           ? ignoredCancellation(call.skill)
-          : resultOf(end, wanted.tool, delivery, local);
+          : resultOf(end, wanted.tool, { ...delivery, owner }, local);
       if (permit && state !== 'unsent') settlePermit(permit, state, result);
       return result;
     });
@@ -268,10 +269,10 @@ function settlePermit(permit: Permit, state: DeliveryEnd['state'], result: Resul
 function resultOf(
   end: DeliveryEnd,
   tool: string,
-  { replica }: ToolDelivery,
+  { replica, owner }: { readonly replica: string; readonly owner: string | undefined },
   call: LocalCall,
 ): Result<Json> {
-  if (end.state === 'done') return resultOfToolReply(tool, end.reply, call);
+  if (end.state === 'done') return resultOfToolReply(tool, end.reply, call, owner);
   if (end.state === 'timeout') return timedOut(tool, call);
   if (end.state === 'silent') return missedHeartbeat(tool, call);
   if (end.state === 'refused') return { ok: false, error: end.error };

@@ -179,7 +179,7 @@ export class ExternalEvents {
     const place = written.value.lastStreamSequence;
     this.#parts.streams.onRecorded(runId, { type: 'run.completed', outcome }, place);
     void peers?.()?.withdraw(runId);
-    if (record) this.#parts.onFailed(record);
+    if (record) this.#parts.onFailed({ ...record, outcome });
     const run = handles.get(runId);
     const { traceparent } = started ?? {};
     const callerTrace = traceparent === undefined ? undefined : { traceparent };

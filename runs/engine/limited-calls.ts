@@ -1,7 +1,7 @@
 /** Holds back a run's calls of embedded tools, and its calls that a host's limits have stopped, until it is their turn. */
 import { hostWaitIn } from '../../contracts/index.ts';
 import type { CallLimiter } from '../limits/call-limiter.ts';
-import type { Dependency } from '../limits/dependency.ts';
+import { type Dependency, toolSlotsOf } from '../limits/dependency.ts';
 import { placeOf } from './attempt.ts';
 import type { CallPermits } from './call-permits.ts';
 import type { CallWaits } from './call-waits.ts';
@@ -14,12 +14,15 @@ export class LimitedCalls {
   readonly #waits: CallWaits;
   readonly #permits: CallPermits;
   readonly #limiter: CallLimiter;
+  readonly #slots: Dependency | undefined;
 
   constructor(run: RunContext, waits: CallWaits, permits: CallPermits) {
     this.#run = run;
     this.#waits = waits;
     this.#permits = permits;
-    this.#limiter = run.args.workflows.limiter;
+    const { limiter, toolConcurrency } = run.args.workflows;
+    this.#limiter = limiter;
+    this.#slots = toolConcurrency ? toolSlotsOf(run.system.node, toolConcurrency) : undefined;
   }
 
   /** Passes an attempt of an embedded tool to `execute` once it has its permit. */
@@ -27,7 +30,7 @@ export class LimitedCalls {
     const run = this.#run;
     const again = (): void => this.admit(call, dependency, execute);
     const { state, error } = run.recordOf(call.step.id, call.call) ?? {};
-    const request = { call, dependency };
+    const request = { call, dependency, slots: this.#slots };
     const reason = this.#permits.check(request, this.#waits.notifier(call, again));
     const hasWaited = state === 'waiting';
     const isUnwanted = !isInDoubtAfterCancel(call, error, call.skill.manifest.effects);

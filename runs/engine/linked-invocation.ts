@@ -1,5 +1,5 @@
 /** Links the execution of an attempt to its run, to which it reports its spending, its effects and its output. */
-import { type Invocation, isOnce } from '../../actors/index.ts';
+import { contextForSkill, type Invocation, isOnce } from '../../actors/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
 import { type Attempt, invocationOf, nameOf, placeOf, reachOf } from './attempt.ts';
 import { takesCheckpoints } from './checkpoints.ts';
@@ -23,6 +23,7 @@ export function linkedInvocation(
     outputTo,
     ...(resumes && { resumes }),
     ...(callerTrace && { callerTrace }),
+    ...contextForSkill(skill, args.terms.callerContext),
     ...(isScheduled(args) && { isBackground: true }),
   };
 }

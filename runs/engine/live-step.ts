@@ -36,8 +36,12 @@ export interface LiveCall extends Attempt {
   /** Set for an embedded tool. An attempt executes only with a `permit`. */
   readonly embedded?: Dependency;
   readonly permit?: Permit;
-  /** For a child workflow: its name if it is not the package's main one, and whether it is detached. */
-  readonly child?: { readonly name?: string; readonly isDetached?: boolean };
+  /** For a child workflow: its name if it is not the package's main one, and its options. */
+  readonly child?: {
+    readonly name?: string;
+    readonly isDetached?: boolean;
+    readonly inheritLabels?: boolean | undefined;
+  };
 }
 
 /** A call of a tool that replicas serve. */

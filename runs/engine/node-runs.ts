@@ -28,6 +28,7 @@ import { AcceptanceClock } from '../flow/acceptance-clock.ts';
 import type { RunEvent } from '../history/events.ts';
 import { storeDefinition } from '../history/load-run.ts';
 import { RunLog } from '../history/run-log.ts';
+import type { RunRecord } from '../history/run-record.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
 import { BusinessKeys } from '../requests/business-keys.ts';
@@ -65,6 +66,8 @@ export interface NodeRunsParts
     ResumeParts,
     RunHandlesParts,
     Pick<RunSchedulerParts, 'waitingCalls' | 'heapBytes' | 'weightOf'> {
+  /** Receives each run whose failure or cancellation has been recorded. It must not throw. */
+  readonly onFailure?: ((record: RunRecord) => void) | undefined;
   /** Default: no tenant has quotas. */
   readonly quotas?: QuotaSource | undefined;
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
@@ -97,6 +100,7 @@ export class NodeRuns {
   readonly #rested: RunId[] = [];
   readonly approvals: RunApprovals;
   readonly related: RelatedRuns;
+  readonly quotas: TenantQuotas;
   readonly keys: BusinessKeys;
   readonly longTools: LongTools;
   readonly acceptance: AcceptanceClock;
@@ -121,6 +125,7 @@ export class NodeRuns {
       heapBytes: parts.heapBytes,
       weightOf: parts.weightOf,
     });
+    this.quotas = quotas;
     this.acceptance = acceptance;
     this.handles = handles;
     this.longTools = new LongTools(parts.system.timers);
@@ -177,6 +182,7 @@ export class NodeRuns {
       append: (runId, event) => this.events.append(runId, event),
       onEnded: (record) => {
         this.approvals.ended(record);
+        if (record.outcome?.ok === false) parts.onFailure?.(record);
         this.longTools.abandon((runId) => runId === record.started.runId);
         void parts.workflows.flow?.leave(record);
       },

@@ -27,9 +27,10 @@ const DELAY_MS_MAX = 300_000;
 const AWAITING_CODE_MS_MIN = 2 * SUSPEND_MIN_MS;
 const JITTER_RATIO = 0.2;
 
-/** An actor's node refuses a message with these while it is starting or has a backlog. */
+/** An actor's node refuses a message with these while it is starting, or the actor is paused or has a backlog. */
 const BACKPRESSURE: ReadonlySet<string> = new Set([
   'ACTOR_OVERLOADED',
+  'ACTOR_PAUSED',
   'MAILBOX_FULL',
   'OVERLOADED',
 ]);

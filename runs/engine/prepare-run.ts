@@ -5,6 +5,7 @@
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { type Origin, refusalByWorkers } from '../../actors/index.ts';
 import {
+  type CallerContext,
   type CapabilityGrants,
   DEFAULT_TENANT,
   EVENT_ID_LABEL,
@@ -119,6 +120,8 @@ export interface ExecuteRequest {
   readonly origin?: Origin;
   /** The W3C Trace Context that the run's exported spans and outbound requests join. */
   readonly callerTrace?: TraceHeaders;
+  /** Texts about the caller, which tools receive as `callerContext`. The run's code can neither read nor change them. */
+  readonly context?: CallerContext;
 }
 
 /** The dependencies of `prepare`. */

@@ -3,6 +3,7 @@
  * partition of its creator, so one node always owns both.
  */
 import {
+  callerOrLink,
   failure,
   type Journal,
   type Result,
@@ -155,7 +156,7 @@ export class RelatedRuns implements RunRelations {
   ): Promise<Result<void>> {
     const { system, record, enqueue } = this.#parts;
     const { correlationId, context } = trace ?? beginTrace(system, run.runId, run);
-    const definition = { ...run, correlationId };
+    const definition = { ...run, ...callerOrLink(run.callerTrace), correlationId };
     const recorded = await record({ definition, context, hasChosenId: false }, events);
     if (!recorded.ok) return recorded;
     this.#attach(run.runId, run.tenant);

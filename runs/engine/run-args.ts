@@ -20,7 +20,12 @@ import type {
   TenantId,
   TraceContext,
 } from '../../contracts/index.ts';
-import { CURRENT_BEHAVIOUR, DATA_FORMAT } from '../../contracts/index.ts';
+import {
+  CURRENT_BEHAVIOUR,
+  DATA_FORMAT,
+  HANDLES_FAILURE_LABEL,
+  handlesFailure,
+} from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import type { Claim, ClaimAnswer, FlowScope } from '../flow/gate-messages.ts';
@@ -93,6 +98,8 @@ export interface FlowGates {
 export interface WorkflowParts {
   readonly sandbox: WorkflowSandbox;
   readonly tools: ToolRegistry;
+  /** The most calls of embedded tools that execute at once on this node. Default: no limit. */
+  readonly toolConcurrency?: number | undefined;
   /** Holds the notes of open calls. */
   readonly values: KeyValue;
   /** Without it, a run waits only for the tools that its node had when it started. */
@@ -245,7 +252,12 @@ export function runStarted(
     plan: plan.plan,
     steps: plan.steps.length,
     budget: plan.budget ?? {},
-    labels: withDeploymentLabel(plan.labels ?? {}, skills),
+    labels: withDeploymentLabel(
+      handlesFailure(args.callerTrace)
+        ? { ...plan.labels, [HANDLES_FAILURE_LABEL]: 'true' }
+        : (plan.labels ?? {}),
+      skills,
+    ),
     skills: [...new Set([...skills.values()].map(({ manifest }) => manifest.name))],
     ...(stored ?? { definition: { value: null }, packages: [] }),
     ...(context ? { context } : {}),
@@ -260,7 +272,6 @@ export function runStarted(
     ...(isNodeBound ? { isNodeBound } : {}),
     ...(args.terms.origin?.spanId ? { parentSpanId: args.terms.origin.spanId } : {}),
     ...(args.callerTrace ? { traceparent: args.callerTrace.traceparent } : {}),
-    ...(args.traceHops && { traceHops: args.traceHops }),
     ...(args.traceLink && { traceLink: args.traceLink }),
   };
 }

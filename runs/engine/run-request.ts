@@ -5,6 +5,7 @@ import Type from 'typebox';
 import {
   type CapabilityGrants,
   type CorrelationId,
+  callerOrLink,
   checkedJson,
   checker,
   checkIdempotencyKey,
@@ -32,6 +33,7 @@ import {
 } from '../../contracts/index.ts';
 import {
   BusinessKeySchema,
+  CarriedContextSchema,
   CeilingSchema,
   CodeBudgetSchema,
   CodeLimitsSchema,
@@ -111,6 +113,7 @@ const RequestSchema = Type.Object(
     profile: Type.Optional(CeilingSchema),
     origin: Type.Optional(OriginSchema),
     callerTrace: Type.Optional(TraceHeadersSchema),
+    context: Type.Optional(CarriedContextSchema),
   },
   closed,
 );
@@ -185,7 +188,10 @@ export function beginTrace(
 }
 
 function callerTraceIn(request: unknown): TraceHeaders | undefined {
-  return readTraceHeaders({ traceparent: textIn(() => Object(request).callerTrace?.traceparent) });
+  const [traceparent, tracestate] = ['traceparent', 'tracestate'].map((name) =>
+    textIn(() => Object(request).callerTrace?.[name]),
+  );
+  return callerOrLink(readTraceHeaders({ traceparent, tracestate })).callerTrace;
 }
 
 /** Returns the correlation ID that the requesting peer cluster sent. */

@@ -3,6 +3,7 @@
 import { SpanStatusCode } from '@opentelemetry/api';
 import {
   type CorrelationId,
+  callerOrLink,
   DEFAULT_TENANT,
   errorOf,
   NO_USAGE,
@@ -200,15 +201,17 @@ export class RunStarts {
     { context, acceptedAtMs, hasChosenId, ...ids }: Identity,
   ): NewRun {
     const { halted, startRules } = this.#parts;
-    const { tenant = DEFAULT_TENANT, callerTrace, startByMs } = request;
+    const { tenant = DEFAULT_TENANT, callerTrace, startByMs, context: callerContext } = request;
     refuseFor(halted?.({ tenant }) ?? unlistedSkillError(prepared, request.profile));
     if (startByMs !== undefined)
       refuseFor(refuseBeforeUpgrade('startBy', startRules?.format())?.error);
+    if (callerContext) refuseFor(refuseBeforeUpgrade('context', startRules?.format())?.error);
     const definition = {
       ...ids,
       ...prepared,
+      ...(callerContext && { terms: { ...prepared.terms, callerContext } }),
       tenant,
-      ...(callerTrace && { callerTrace }),
+      ...(callerTrace && callerOrLink(callerTrace)),
       ...(startByMs !== undefined && { startByMs }),
     };
     return { definition: acceptedAt(definition, acceptedAtMs), context, hasChosenId };

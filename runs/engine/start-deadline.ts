@@ -11,7 +11,7 @@ import {
 } from '../../contracts/index.ts';
 import type { RunRecord } from '../history/run-record.ts';
 
-/** The first data format whose nodes know start deadlines and the jitter of schedules. */
+/** The first data format whose nodes know start deadlines, the jitter of schedules, jobs and their filters. */
 const TIMING_FORMAT = 6;
 
 /** Returns ARGUMENT_INVALID while the cluster may have nodes that would ignore the option. */

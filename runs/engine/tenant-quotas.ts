@@ -41,6 +41,7 @@ export function rateDelayMs(error: SkeinError): number | undefined {
   return Math.min(RETRY_MS_MAX, Math.max(RETRY_MS_MIN, Math.ceil(spanMs / most)));
 }
 
+/** Returns whether a start can succeed once another run of the tenant has finished. */
 export const isConcurrencyRefusal = (error: SkeinError): boolean =>
   error.code === 'QUOTA_EXCEEDED' &&
   (error as SkeinError<'QUOTA_EXCEEDED'>).details.quota === CONCURRENCY;

@@ -1,6 +1,12 @@
 /** Finds the runs that cannot succeed because the caller's limits do not list one of their skills. */
 import { contractOf } from '../../actors/index.ts';
-import type { ResourceLimits, SkeinError } from '../../contracts/index.ts';
+import {
+  type Failure,
+  failure,
+  type ResourceLimits,
+  type SkeinError,
+} from '../../contracts/index.ts';
+import type { RunReport } from '../history/run-report.ts';
 import type { Prepared } from './prepare-run.ts';
 
 /**
@@ -22,4 +28,25 @@ export function unlistedSkillError(
     if (!contract.ok) return contract.error;
   }
   return undefined;
+}
+
+/** Fails with CAPABILITY_DENIED if one of `names` is not among the skills that a tenant may call. */
+export function refuseUnlisted(
+  names: readonly string[],
+  allowed: readonly string[] | undefined,
+  tenant: string,
+): Failure | undefined {
+  const refused = allowed && names.find((name) => !allowed.includes(name));
+  if (refused === undefined) return undefined;
+  const reason = `the skill is not among the \`skills\` that tenants.yaml allows for tenant ${tenant}`;
+  return failure('CAPABILITY_DENIED', { capability: `skill ${refused}`, reason });
+}
+
+/** Like `refuseUnlisted`, for the skills of a run that is executed again. */
+export function refuseUnlistedSkills(
+  { steps, run, workflow }: RunReport,
+  allowed: readonly string[] | undefined,
+): Failure | undefined {
+  const names = workflow?.skills ?? steps.map(({ skill }) => skill.replace(/^.*:|@.*/g, ''));
+  return refuseUnlisted(names, allowed, run.tenant);
 }

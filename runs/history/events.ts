@@ -66,9 +66,7 @@ export interface RunStarted {
   readonly parentSpanId?: string;
   /** The W3C `traceparent` of the request that started the run. */
   readonly traceparent?: string;
-  /** For a continuation in its caller's trace: the number of runs before it in that trace. */
-  readonly traceHops?: number;
-  /** For a continuation that starts a trace: the `traceparent` of the run before it. */
+  /** For a run that has left the trace of its cause: the `traceparent` of that cause. */
   readonly traceLink?: string;
   /** Set on a fork: the run whose results before step `from` were reused. */
   readonly forkOf?: {

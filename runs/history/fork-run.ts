@@ -186,7 +186,6 @@ export async function forkStarted(
     context: _,
     atMs: __,
     traceparent: ___,
-    traceHops: _hops,
     traceLink: _link,
     acceptedAtMs: _accepted,
     startByMs: _deadline,

@@ -10,6 +10,7 @@ import {
   PARENT_LABEL,
 } from '../workflow/definition.ts';
 import { MOVED } from './run-row.ts';
+import { CANCELLED, type SelectedState } from './run-states.ts';
 import type { RunSelection } from './run-summary.ts';
 
 /** The conditions of the partial indexes. SQLite uses such an index only if a query repeats its condition. */
@@ -28,9 +29,6 @@ function runInLabel(name: string, suffixLength = 0): string {
 /** The columns that relate a run to others. Stored rows of every format have the labels that they come from. */
 export const RELATION_COLUMNS = `first_run TEXT AS (${runInLabel(FIRST_LABEL)}), parent_run TEXT AS (${runInLabel(PARENT_LABEL)}),
     generation TEXT AS (${runInLabel(GENERATION_LABEL, 1 + GENERATION_DIGITS)})`;
-
-/** The error code of a cancelled run, whose state is `failed`. */
-export const CANCELLED = 'RUN_CANCELLED';
 
 /** An SQL condition and the values of its parameters. */
 export type Condition = readonly [sql: string, ...values: SQLInputValue[]];
@@ -74,9 +72,16 @@ const SELECTIVE_PREFIX_LENGTH = 'run-0000'.length;
 const isSelective = (prefix: string | undefined): boolean =>
   (prefix?.length ?? 0) >= SELECTIVE_PREFIX_LENGTH;
 
-/** Whether a selection has a text that no index can find. */
-export const hasUnindexedText = ({ labels = [], plan, prefix, createdBy }: RunSelection): boolean =>
-  createdBy !== undefined ||
+/** Whether a selection has a text or a time that no index can find. */
+export const hasUnindexedText = ({
+  labels = [],
+  plan,
+  prefix,
+  createdBy,
+  endedSinceMs,
+  endedUntilMs,
+}: RunSelection): boolean =>
+  (createdBy ?? endedSinceMs ?? endedUntilMs) !== undefined ||
   labels.length > 0 ||
   planPartIn(plan) !== undefined ||
   (prefix !== undefined && !isSelective(prefix));
@@ -100,11 +105,27 @@ function isCreatedBy(runs: readonly string[]): Condition {
   return [sql.join(' OR '), ...columns.map(() => JSON.stringify(runs))];
 }
 
+function isInState(state: SelectedState): Condition {
+  if (state === 'open') return ['elapsed IS NULL'];
+  if (state === 'cancelled') return [`code = '${CANCELLED}'`];
+  return [`state = ? AND code IS NOT '${CANCELLED}'`, state];
+}
+
+function isInAnyState(states: readonly SelectedState[]): Condition {
+  const conditions = states.map(isInState);
+  const sql = conditions.map(([text]) => `(${text})`).join(' OR ');
+  return [sql || 'FALSE', ...conditions.flatMap(([, ...values]) => values)];
+}
+
 /** Chooses the index for a selection, and returns its conditions. */
 export function sourceOf(selection: RunSelection): RunSource {
   const { state, code, plan, skill, label, labels = [], tenant, longer, of, isOpen } = selection;
+  const { states, endedSinceMs, endedUntilMs } = selection;
   const isUnsucceeded =
-    isOpen === true || code !== undefined || (state !== undefined && state !== 'succeeded');
+    states?.includes('succeeded') === false ||
+    isOpen === true ||
+    code !== undefined ||
+    (state !== undefined && state !== 'succeeded');
   const ofTenant: Condition | false = tenant !== undefined && ['tenant = ?', tenant];
   const ordered = isUnsucceeded ? 'newest_unsucceeded' : ofTenant ? 'newest_of_tenant' : 'newest';
   const part = planPartIn(plan);
@@ -122,6 +143,9 @@ export function sourceOf(selection: RunSelection): RunSource {
     !isById && hasPrefix,
     isUnsucceeded && ofTenant,
     state !== undefined && ['state = ?', state],
+    states && isInAnyState(states),
+    endedSinceMs !== undefined && ['elapsed IS NOT NULL AND changed >= ?', endedSinceMs],
+    endedUntilMs !== undefined && ['elapsed IS NOT NULL AND changed < ?', endedUntilMs],
     code !== undefined && ['code = ?', code],
     plan !== undefined && (part === undefined ? ['plan = ?', plan] : ['instr(plan, ?) > 0', part]),
     ...(label === undefined ? labels : [label, ...labels]).map(hasLabel),

@@ -13,6 +13,7 @@ import {
   keepNewest,
   type Result,
   type RunId,
+  sourcePositionOf,
   stackOf,
   success,
   thrownValueOf,
@@ -69,6 +70,8 @@ export interface RunReport extends BudgetReport {
   readonly thrown?: unknown;
   /** Where the sandboxed code of a failed run threw, with positions in its source files. */
   readonly stack?: string;
+  /** The source position at which its error was thrown. */
+  readonly thrownAt?: string;
   /** The input of the run. */
   readonly input: Json;
   /** The run and the step that this run was forked from, or null if it is not a fork. */
@@ -175,6 +178,7 @@ async function reportOf(
   const { budget = record.started.budget } = record;
   const thrown = outcome?.ok === false ? thrownValueOf(outcome.error) : undefined;
   const stack = outcome?.ok === false ? stackOf(outcome.error) : undefined;
+  const thrownAt = outcome?.ok === false ? sourcePositionOf(outcome.error) : undefined;
   const missingCode = outcome ? undefined : missingActorCodeIn(record);
   const report: CachedReport = {
     // The index has this code only while the run is suspended.
@@ -192,6 +196,7 @@ async function reportOf(
     ...progress,
     ...(thrown !== undefined && { thrown }),
     ...(stack !== undefined && { stack }),
+    ...(thrownAt !== undefined && { thrownAt }),
     ...(outcome?.ok && !outcome.continuedAs ? { value: outcome.value } : {}),
     forkOf: record.started.forkOf ?? null,
     labels: Object.entries(record.labels).map((pair) => pair.join('=')),

@@ -6,8 +6,9 @@
 
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { type Result, success } from '../../contracts/index.ts';
-import { allOf, CANCELLED, type Condition, type RunSource } from './run-conditions.ts';
+import { allOf, type Condition, type RunSource } from './run-conditions.ts';
 import { UNFINISHED_MS } from './run-order.ts';
+import { CANCELLED } from './run-states.ts';
 import {
   busiestPlans,
   type CountedField,
@@ -71,7 +72,7 @@ const END_MS = 2 ** 46;
 const TRIGGERS = `PRAGMA recursive_triggers = ON;
   CREATE TEMP TRIGGER run_inserted AFTER INSERT ON runs BEGIN SELECT run_changed(new.started); END;
   CREATE TEMP TRIGGER run_deleted AFTER DELETE ON runs BEGIN SELECT run_changed(old.started); END;
-  CREATE TEMP TRIGGER run_updated AFTER UPDATE OF state, code, elapsed, changed ON runs
+  CREATE TEMP TRIGGER run_updated AFTER UPDATE OF state, code, elapsed, changed, labels ON runs
     BEGIN SELECT run_changed(new.started); END`;
 
 /** Selects the runs that started in a range. */

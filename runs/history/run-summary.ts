@@ -1,6 +1,13 @@
 /** The filter and the results of a search for runs. */
 
-import type { CorrelationId, NodeId, RunId, RunPosition, TenantId } from '../../contracts/index.ts';
+import type {
+  CorrelationId,
+  FilterState,
+  NodeId,
+  RunId,
+  RunPosition,
+  TenantId,
+} from '../../contracts/index.ts';
 
 /** A run as it appears in a list. */
 export interface RunSummary {
@@ -46,6 +53,8 @@ export interface ListPosition extends RunPosition {
 /** Selects runs. A run must match every field that is set. */
 export interface RunSelection {
   readonly state?: RunState;
+  /** Selects the runs in any of these states. Here `failed` excludes cancelled runs. */
+  readonly states?: readonly (FilterState | RunState)[];
   /** Excludes the runs that `skein chaos` starts. */
   readonly withoutExperiments?: boolean;
   /** Excludes cancelled runs, whose state is `failed`. */
@@ -62,6 +71,10 @@ export interface RunSelection {
   readonly sinceMs?: number;
   /** Selects runs that started before this time. */
   readonly untilMs?: number;
+  /** Selects runs that finished at or after this time. */
+  readonly endedSinceMs?: number;
+  /** Selects runs that finished before this time. */
+  readonly endedUntilMs?: number;
   /** Selects runs that took longer than `thanMs`. Unfinished runs are measured up to `atMs`. */
   readonly longer?: { readonly thanMs: number; readonly atMs: number };
   readonly isOver?: boolean;

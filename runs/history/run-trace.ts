@@ -6,12 +6,14 @@
  */
 import { hash } from 'node:crypto';
 import {
+  afterHop,
+  afterTrace,
   causedBy,
   describeCallWait,
+  endsTrace,
   hostWaitIn,
   type RecordedEvent,
   type SkeinError,
-  TRACE_HOPS_MAX,
   type TraceContext,
   type TraceHeaders,
 } from '../../contracts/index.ts';
@@ -58,12 +60,13 @@ export const traceOfCheck = (
 
 /** A continuation stays in its caller's trace, up to a limit. Any other starts a trace, which links to the run before it. */
 export function traceOfContinuation(
-  { context, traceHops = 0 }: Pick<RunStarted, 'context' | 'traceHops'>,
+  { context }: Pick<RunStarted, 'context'>,
   callerTrace: TraceHeaders | undefined,
 ) {
-  return callerTrace && traceHops < TRACE_HOPS_MAX
-    ? { callerTrace, traceHops: traceHops + 1 }
-    : { callerTrace: undefined, traceLink: context && causedBy(context, callerTrace).traceparent };
+  const next = callerTrace && afterHop(callerTrace.traceparent, callerTrace);
+  if (next && !endsTrace(next)) return { callerTrace: next };
+  const last = context && causedBy(context, callerTrace);
+  return { callerTrace: afterTrace(last ?? callerTrace), traceLink: last?.traceparent };
 }
 
 type Attributes = Record<string, string | number | boolean>;
@@ -76,6 +79,10 @@ const IDLE_AFTER: ReadonlySet<RunEvent['type']> = new Set([
   'run.cancelling',
   'run.upgraded',
 ]);
+
+/** A handler issues these commands while the workflow keeps waiting. */
+const BESIDE_WAITS: ReadonlySet<unknown> = new Set(['reply', 'labels']);
+const UNTIL_TIME = /^until \d/;
 
 /** Folds the events of a run into spans. */
 class RunSpans {
@@ -92,8 +99,14 @@ class RunSpans {
   #last: { readonly type: RunEvent['type']; readonly atMs: number };
   #waits = 0;
   #signals = 0;
+  readonly #isExported: boolean;
+  /** The open steps of a workflow that do work, unlike its timers. */
+  readonly #working = new Set<string>();
+  /** A workflow's open wait for signals. `signalledAtMs` is set while a signal may have ended it. */
+  #signalWait: { readonly reason: string; signalledAtMs?: number | undefined } | undefined;
 
-  constructor(run: RunStarted, atMs: number) {
+  constructor(run: RunStarted, atMs: number, isExported: boolean) {
+    this.#isExported = isExported;
     this.#run = run;
     this.#node = run.node;
     this.#last = { type: 'run.started', atMs };
@@ -117,6 +130,9 @@ class RunSpans {
         const via = command && { 'skein.via': command.via, 'skein.target': command.target };
         const attributes = { 'skein.step': event.step, 'skein.calls': event.calls, ...via };
         this.#begin(stepKey(event.step), 'run', atMs, { name: `step ${event.step}`, attributes });
+        if (!command || BESIDE_WAITS.has(command.via)) break;
+        if (command.via !== 'timer') this.#working.add(event.step);
+        this.#endSignalWait(atMs);
         break;
       }
       case 'attempt.started':
@@ -166,8 +182,12 @@ class RunSpans {
         break;
       case 'step.succeeded':
         this.#end(stepKey(event.step), atMs);
+        this.#working.delete(event.step);
+        if (this.#spans.get(stepKey(event.step))?.attributes['skein.via'] === 'timer')
+          this.#endSignalWait(atMs);
         break;
       case 'step.failed':
+        this.#working.delete(event.step);
         this.#failStep(event, atMs);
         break;
       case 'workflow.routed': {
@@ -176,11 +196,11 @@ class RunSpans {
         break;
       }
       case 'run.signalled':
+        if (this.#signalWait) this.#signalWait.signalledAtMs ??= atMs;
         this.#signal(event, atMs);
         break;
       case 'workflow.waiting':
-        if (event.signals.length > 0)
-          this.#wait(undefined, atMs, `for the signal ${event.signals.join(' or ')}`);
+        this.#awaitSignals(event.signals, atMs);
         break;
       default:
         this.#ofRun(event, atMs);
@@ -199,7 +219,27 @@ class RunSpans {
       if (!isOver) span.attributes['skein.open'] = true;
       else if ('skein.via' in span.attributes) span.attributes['skein.abandoned'] = true;
     }
-    return [...this.#spans.values()];
+    const spans = [...this.#spans.values()];
+    nameUnreachedTimeouts(spans);
+    return spans;
+  }
+
+  /**
+   * A workflow lists its handlers' signals after every activation. It waits for them only while no step is working, and
+   * the same list continues the same wait.
+   */
+  #awaitSignals(signals: readonly string[], atMs: number): void {
+    const reason = `for the signal ${signals.join(' or ')}`;
+    if (this.#signalWait?.reason !== reason) {
+      this.#endSignalWait(atMs);
+      if (signals.length === 0 || this.#working.size > 0) return;
+      this.#wait(undefined, atMs, reason);
+    }
+    this.#signalWait = { reason };
+  }
+
+  #endSignalWait(atMs: number): void {
+    if (this.#signalWait) this.#endWait(undefined, this.#signalWait.signalledAtMs ?? atMs);
   }
 
   /** A signal has a span only to link the run to the trace of its sender. */
@@ -230,7 +270,7 @@ class RunSpans {
     ) {
       this.#wait(undefined, lastMs, 'until a spot check found a wrong result');
       this.#endWait(undefined, atMs);
-      this.#reopen('run');
+      this.#reopen('run', atMs);
     }
     switch (event.type) {
       case 'run.paused':
@@ -245,7 +285,8 @@ class RunSpans {
         return;
       case 'run.resumed': {
         if (event.isPaused) return;
-        this.#endWait(undefined, atMs);
+        // A suspended workflow is also resumed for an update, after which it keeps waiting.
+        if (!this.#signalWait || !IDLE_AFTER.has(type)) this.#endWait(undefined, atMs);
         const isFork = this.#run.forkOf !== undefined && this.#attempts.size === 0;
         // A child, a continuation or a queued run is recorded first, and then resumed.
         const isCreated = type === 'run.started';
@@ -275,7 +316,7 @@ class RunSpans {
       case 'run.retried':
         this.#wait(undefined, lastMs, `for a retry by ${event.by}`);
         this.#endWait(undefined, atMs);
-        this.#reopen('run');
+        this.#reopen('run', atMs);
         return;
       case 'run.completed': {
         const { outcome } = event;
@@ -289,7 +330,7 @@ class RunSpans {
 
   #attempt(place: Place, attempt: number, atMs: number): void {
     const { step, call } = place;
-    this.#reopen(stepKey(step));
+    this.#reopen(stepKey(step), atMs);
     this.#attempts.set(`${step}/${call}`, attempt);
     const via = this.#spans.get(stepKey(step))?.attributes['skein.via'];
     const attributes = {
@@ -355,6 +396,7 @@ class RunSpans {
   #endWait(place: Place | undefined, atMs: number): void {
     const key = waitKey(place);
     const span = this.#spans.get(key);
+    if (!place) this.#signalWait = undefined;
     if (!span) return;
     this.#end(key, atMs);
     // Frees the key, so that the call's next wait gets a span of its own.
@@ -377,10 +419,14 @@ class RunSpans {
       startMs,
       endMs: startMs,
       thread: `${this.#node}/main`,
-      parentSpanId: key === 'run' ? parentSpanId : this.#idOf(parent),
+      parentSpanId: key === 'run' ? parentSpanId : this.#currentIdOf(parent),
       attributes,
       error: null,
     });
+  }
+
+  #currentIdOf(key: string): string {
+    return this.#spans.get(key)?.spanId ?? this.#idOf(key);
   }
 
   #idOf(key: string): string {
@@ -402,14 +448,34 @@ class RunSpans {
   }
 
   /** Reopens a span that has ended, because the run continues. */
-  #reopen(key: string): void {
+  #reopen(key: string, atMs: number): void {
     const span = this.#spans.get(key);
     if (!span) return;
+    if (this.#isExported && !this.#open.has(key)) this.#split(key, span, atMs);
     this.#open.add(key);
     span.error = null;
     delete span.attributes['skein.error'];
     delete span.attributes['skein.abandoned'];
   }
+
+  /** A backend keeps the first span with an ID, so the span that has ended stays as it is, and a new one follows. */
+  #split(key: string, span: Draft, atMs: number): void {
+    const endedKey = `${key}/ended/${this.#spans.size}`;
+    this.#spans.set(endedKey, { ...span, attributes: { ...span.attributes } });
+    span.parentSpanId = key === 'run' ? span.spanId : this.#currentIdOf('run');
+    span.spanId = this.#idOf(endedKey);
+    span.startMs = atMs;
+    span.attributes['skein.retried'] = true;
+  }
+}
+
+/** A timer that the workflow has abandoned, such as the timeout of a wait that a signal has ended, did not last until its time. */
+function nameUnreachedTimeouts(spans: readonly Draft[]): void {
+  const abandoned = spans.filter(({ attributes }) => attributes['skein.abandoned']);
+  const steps = new Set<string | null>(abandoned.map(({ spanId: id }) => id));
+  for (const { parentSpanId, attributes } of spans)
+    if (steps.has(parentSpanId) && UNTIL_TIME.test(String(attributes['skein.wait'])))
+      attributes['skein.wait'] = 'for a timeout that was not reached';
 }
 
 const waitKey = (place: Place | undefined): string =>
@@ -431,18 +497,19 @@ const reasonOf = (wait: Wait): string => {
 
 /**
  * Returns the spans of a run, or none if there is no `run.started` event. Those that are still open
- * end at `nowMs`.
+ * end at `nowMs`. With `isExported`, a retry adds spans instead of extending those that have ended.
  */
 export function spansOfRun(
   events: readonly Pick<RecordedEvent, 'type' | 'body' | 'atMs'>[],
   nowMs: number,
+  isExported = false,
 ): readonly SpanRecord[] {
   let spans: RunSpans | undefined;
   for (const { type, body, atMs: writtenAtMs } of events) {
     const event = { type, ...(body as object) } as RunEvent;
     const { atMs = writtenAtMs } = body as { readonly atMs?: number };
     // After a failover, the history is written again from `run.started`.
-    if (event.type === 'run.started') spans = new RunSpans(event, atMs);
+    if (event.type === 'run.started') spans = new RunSpans(event, atMs, isExported);
     else spans?.take(event, atMs);
   }
   return spans?.all(nowMs) ?? [];

@@ -184,6 +184,7 @@ export async function traceIn(
   runs: Pick<RunTable, 'find' | 'correlated'>,
   id: string,
   nowMs?: number,
+  isExported = false,
 ): Promise<readonly SpanRecord[]> {
   const run = await runs.find(id);
   const known = run.ok ? run.value : undefined;
@@ -194,7 +195,7 @@ export async function traceIn(
   for (const each of new Set(known ? [known.runId, ...others] : [])) {
     const events = await readRun(journal, each);
     const record = events.ok ? events.value : [];
-    derived.push(spansOfRun(record, nowMs ?? record.at(-1)?.atMs ?? 0));
+    derived.push(spansOfRun(record, nowMs ?? record.at(-1)?.atMs ?? 0, isExported));
   }
   const stored = await spanEventsIn(journal, (known?.correlationId ?? id) as CorrelationId);
   return [...derived.flat(), ...spansIn(stored)];

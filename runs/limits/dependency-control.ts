@@ -13,7 +13,7 @@ import {
 import { isUnknownMethod } from '../cluster/peer-calls.ts';
 import type { CallNode } from '../tools/peer-messages.ts';
 import type { CallLimiter } from './call-limiter.ts';
-import { type Dependency, HOST_PREFIX, WORKFLOW_PREFIX } from './dependency.ts';
+import { type Dependency, HOST_PREFIX, NODE_PREFIX, WORKFLOW_PREFIX } from './dependency.ts';
 
 export interface DependencyControlParts {
   readonly limiter: CallLimiter;
@@ -149,7 +149,7 @@ export class DependencyControl {
       ...limiter.holds.names(owner).map((name) => ({ owner, name })),
       ...limiter.queuesOf(owner).map(({ dependency }) => dependency),
       ...declared.value,
-    ].filter(({ name }) => !name.startsWith(WORKFLOW_PREFIX));
+    ].filter(({ name }) => !name.startsWith(WORKFLOW_PREFIX) && !name.startsWith(NODE_PREFIX));
     return success([...new Map(all.map((each) => [each.name, each])).values()]);
   }
 

@@ -1,6 +1,14 @@
 /** What the limiter knows about a tool or a host, and about one call of it. */
 import { hashOf } from '../../actors/index.ts';
-import type { CallLimits, CallOutcome, Json, RunId, SkeinError } from '../../contracts/index.ts';
+import {
+  type CallLimits,
+  type CallOutcome,
+  DEFAULT_TENANT,
+  type Json,
+  type NodeId,
+  type RunId,
+  type SkeinError,
+} from '../../contracts/index.ts';
 
 /** Something outside the cluster that calls depend on: a tool or a host. */
 export interface Dependency {
@@ -43,7 +51,15 @@ export interface CallKeys {
 /** No tool has a colon in its name. */
 export const HOST_PREFIX = 'host:';
 export const WORKFLOW_PREFIX = 'workflow:';
+export const NODE_PREFIX = 'node:';
 const DIGEST_LENGTH = 12;
+
+/** Returns the limit that all embedded tools of a node share, as those of a replica share its slots. */
+export const toolSlotsOf = (node: NodeId, limit: number): Dependency => ({
+  owner: DEFAULT_TENANT,
+  name: NODE_PREFIX + node,
+  limits: { concurrency: { limit } },
+});
 
 export const idOf = ({ owner, name }: Dependency): string => `${owner} ${name}`;
 

@@ -51,7 +51,7 @@ export async function deliverFromActor(
 }
 
 async function send(
-  { request, sender, callerTrace, deployment }: RunMessage,
+  { request, sender, callerTrace, context, deployment }: RunMessage,
   { system, workflows, registry, deployments, terms, stopping }: ActorRequestParts,
 ): Promise<Result<unknown>> {
   const sending: Sending = {
@@ -76,7 +76,10 @@ async function send(
     name: code.value.manifest.name,
     wanted: request.workflow,
     code: code.value,
-    terms: terms(sender.tenant, { deployment: code.value.deployment ?? deployment }),
+    terms: {
+      ...terms(sender.tenant, { deployment: code.value.deployment ?? deployment }),
+      ...(context && { callerContext: context }),
+    },
     folder: process.cwd(),
   };
   return sendStart(request, basis, sending);

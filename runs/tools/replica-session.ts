@@ -5,6 +5,7 @@
 import { HeartbeatWatch } from '../../actors/index.ts';
 import {
   type Clock,
+  contextForTool,
   type FromReplica,
   type ReplicaHello,
   type TimerHandle,
@@ -198,7 +199,9 @@ export class ReplicaSession {
       this.#queued.delete(call);
       this.#executing.add(call);
       this.#limit(call, poll);
-      send({ ...(poll.request as ToolRequest), type: 'call', id: call.id });
+      const { callerContext, ...request } = poll.request as ToolRequest;
+      const context = contextForTool(callerContext, request.tenant === offer.tenant);
+      send({ ...request, ...context, type: 'call', id: call.id });
     }
   }
 

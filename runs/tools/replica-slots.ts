@@ -85,6 +85,11 @@ export class ReplicaSlots {
     );
   }
 
+  /** Returns the tenant whose key a replica has connected with, unless the replica has left. */
+  ownerOf(replica: string): string | undefined {
+    return this.#directory.find(replica)?.offer?.tenant;
+  }
+
   /** Returns the offers of a tenant's replicas that have a tool, whether or not they take calls now. */
   offersOf(owner: string, name: string): readonly ReplicaOffer[] {
     return this.#directory

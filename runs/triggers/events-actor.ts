@@ -38,12 +38,19 @@ type EventId = Pick<NewEvent, 'name' | 'id'>;
 /** How the start of one subscriber has ended. */
 type Attempt = { readonly workflow: string; readonly error: StartError | null };
 
+/** Of the events with one name and this ID, only `limit` start runs while the actor has their receipts. */
+export interface EventSeries {
+  readonly id: string;
+  readonly limit: number;
+}
+
 /** An event with the versions for which it was accepted. */
 export interface AcceptedEvent extends NewEvent {
   /** The `NAME@VERSION` that had each subscriber when the event was accepted. Release 454d930a does not set it. */
   readonly acceptedBy?: readonly (readonly [workflow: string, deployment: string])[];
   /** The trace of the publisher, which the runs continue. */
   readonly callerTrace?: TraceHeaders;
+  readonly series?: EventSeries;
 }
 
 interface WaitingEvent extends Omit<AcceptedEvent, 'payload'> {
@@ -55,6 +62,8 @@ interface WaitingEvent extends Omit<AcceptedEvent, 'payload'> {
   readonly waiting: readonly Attempt[];
   /** The number of parts, if the payload is packed. */
   readonly partCount?: number;
+  /** Since when its starts fail for another reason than the tenant's quota. */
+  readonly failingSinceMs?: number;
 }
 
 /** A verified request to a webhook. */
@@ -86,6 +95,8 @@ const TENANT_WIDE: readonly string[] = ['QUOTA_EXCEEDED', 'TENANT_SUSPENDED'];
 const FIRST_ATTEMPT_MS = START_MS + RETRY_MS_MIN;
 /** New events wait for the turn that retries older ones, so that turn leaves slow starts to a later one. */
 const RETRY_WAIT_MS = 1_000;
+/** The first event of the queue keeps its place this long if its start is slow. Then the others may pass it. */
+const KEEP_PLACE_MS = 10_000;
 /**
  * Release 454d930a cannot read a packed payload, and would start the runs without one. It refuses a start with this
  * label, so the event waits there for a later release.
@@ -111,8 +122,31 @@ const versionOf = ({ acceptedBy }: AcceptedEvent, workflow: string): string | un
 const partKeys = (key: string, count = 0): readonly string[] =>
   Array.from({ length: count }, (_, at) => `${key}/${at}`);
 
-const isRefused = (attempts: readonly Attempt[]): boolean =>
-  attempts.some(({ error }) => error && TENANT_WIDE.includes(error.code));
+const isRefused = (
+  attempts: readonly { readonly error?: { readonly code: string } | null }[],
+): boolean => attempts.some(({ error }) => error && TENANT_WIDE.includes(error.code));
+
+/** Returns an event with the starts that have just failed, and with the time of its next attempt. */
+function afterAttempt(
+  event: WaitingEvent,
+  waiting: readonly Attempt[],
+  nowMs: number,
+): WaitingEvent {
+  const { failingSinceMs: before, ...rest } = event;
+  // An event that waits for the quota keeps its place in the queue.
+  if (isRefused(waiting)) return { ...rest, waiting, dueAtMs: event.acceptedAtMs };
+  // The time in the queue says nothing about this failure, so it does not lengthen the backoff.
+  const wasQueued = event.dueAtMs === event.acceptedAtMs;
+  const failingSinceMs = before ?? (wasQueued ? nowMs : event.acceptedAtMs);
+  const failingMs = nowMs - failingSinceMs;
+  const isSlow = waiting.every(({ error }) => error?.retryable);
+  if (isRefused(event.waiting) && isSlow && failingMs < KEEP_PLACE_MS) {
+    const isLeft = (start: Attempt) => waiting.some(({ workflow }) => workflow === start.workflow);
+    return { ...rest, failingSinceMs, waiting: event.waiting.filter(isLeft) };
+  }
+  const delayMs = Math.min(RETRY_MS_MAX, Math.max(RETRY_MS_MIN, Math.floor(failingMs / 4)));
+  return { ...rest, failingSinceMs, waiting, dueAtMs: nowMs + delayMs };
+}
 
 /** Tries once to start the runs of an event. */
 export function startSubscribers(
@@ -143,6 +177,7 @@ export function startSubscribers(
             labels,
             startByMs,
             callerTrace: event.callerTrace,
+            context: event.context,
             causedAtMs: event.acceptedAtMs,
             route,
           },
@@ -174,14 +209,15 @@ class Events {
    */
   accept(
     event: AcceptedEvent,
-    workflows: readonly string[],
+    subscribers: readonly string[],
     { admitBytes }: TriggerParts,
     packed?: PackedPayload,
   ): { mustStart: boolean; isStarting?: boolean; event: PublishedEvent } {
     const key = keyOf(event);
     if (this.#isKnown(event))
       return { mustStart: false, isStarting: this.#isStarting(event), event: this.#viewOf(event) };
-    const { payload, ...head } = event;
+    const { payload, series, ...head } = event;
+    const workflows = !series || this.#joinSeries(event.name, series) ? subscribers : [];
     const acceptedAtMs = Math.floor(this.#ctx.clock.wallMs());
     // A retry unpacks the payload, so the quota also bounds the memory that retries take.
     const packedBytes = packed
@@ -282,13 +318,27 @@ class Events {
       const event = { ...stored, payload: this.#payloadOf(key, stored) };
       const workflows = stored.waiting.map(({ workflow }) => workflow);
       const ended = await startSubscribers(this.#tenant, event, workflows, parts, RETRY_WAIT_MS);
-      this.#record(stored, ended);
-      return ended;
+      return this.#record(stored, ended).runs;
     });
     const wasRefused = isRefused((await Promise.all(attempts)).flat());
     this.#table.pace(wasRefused);
     this.#state.isBehind = wasRefused || (this.#state.isBehind === true && this.#table.hasDue);
     this.#table.remind();
+  }
+
+  /** Takes a free place in a series, and returns false if there is none. */
+  #joinSeries(name: string, { id, limit }: EventSeries): boolean {
+    const { receipts } = this.#ctx;
+    const free = partKeys(keyOf({ name, id }), limit).find((key) => !receipts?.get(key));
+    if (free) receipts?.add({ id: free, value: true, isTransient: false });
+    else
+      this.#ctx.log.warn('event dropped after too many of its kind', {
+        tenant: this.#tenant,
+        event: name,
+        series: id,
+        limit,
+      });
+    return free !== undefined;
   }
 
   #isKnown(event: EventId): boolean {
@@ -322,14 +372,9 @@ class Events {
         event: event.name,
         workflows: expired,
       });
-    const delayMs = Math.min(RETRY_MS_MAX, Math.max(RETRY_MS_MIN, Math.floor(ageMs / 4)));
-    return this.#store({
-      ...event,
-      workflows: event.workflows.filter((workflow) => !expired.includes(workflow)),
-      waiting: failed.filter(({ workflow }) => !expired.includes(workflow)),
-      // An event that waits for the quota keeps its place in the queue.
-      dueAtMs: isRefused(failed) ? event.acceptedAtMs : nowMs + delayMs,
-    });
+    const workflows = event.workflows.filter((workflow) => !expired.includes(workflow));
+    const waiting = failed.filter(({ workflow }) => !expired.includes(workflow));
+    return this.#store(afterAttempt({ ...event, workflows }, waiting, nowMs));
   }
 
   #store(event: WaitingEvent): PublishedEvent {

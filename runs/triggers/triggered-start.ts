@@ -1,5 +1,6 @@
 /** Starts the run of a tenant's event or schedule. Its ID follows from its cause, so a repeat starts no second one. */
 import {
+  type CallerContext,
   type Failure,
   failure,
   type Json,
@@ -58,6 +59,7 @@ interface TriggeredRun {
   readonly labels: Readonly<Record<string, string>>;
   readonly startByMs?: number | undefined;
   readonly callerTrace?: TraceHeaders | undefined;
+  readonly context?: CallerContext | undefined;
   /** Set if the caller retries. It tells this cause from an equal one of a deleted tenant with the same name. */
   readonly causedAtMs: number | undefined;
   /** Chooses the code at each attempt. By default, it is the serving version of `workflow`. */
@@ -109,6 +111,7 @@ export async function startOnce(
     labels,
     startByMs,
     callerTrace,
+    context,
     causedAtMs,
     route,
   }: TriggeredRun,
@@ -133,6 +136,7 @@ export async function startOnce(
         startByMs,
         profile,
         ...(callerTrace && { callerTrace }),
+        ...(context && { context }),
       },
       node,
     );

@@ -152,10 +152,11 @@ export class CallTargets {
     const command = sortsKeys(this.#run.record.started.behaviour) ? withSortedKeys(issued) : issued;
     const { target, input } = command;
     const needsSkill = options.verify ?? options.place;
-    if ((options.detached && via !== 'workflow') || (needsSkill && via !== 'skill')) {
+    const forChild = (['detached', 'inheritLabels'] as const).find((name) => options[name]);
+    if ((forChild && via !== 'workflow') || (needsSkill && via !== 'skill')) {
       const [found, expected] = needsSkill
         ? ['verify or place', 'skill']
-        : ['detached', 'workflow'];
+        : [String(forChild), 'workflow'];
       const argument = `options of the call to ${target}`;
       return failure('ARGUMENT_INVALID', {
         argument,
@@ -278,7 +279,10 @@ export class CallTargets {
     return success({ skill, input, wanted });
   }
 
-  #child({ kind, target, input }: Command, { detached }: CommandOptions): Result<CallTarget> {
+  #child(
+    { kind, target, input }: Command,
+    { detached, inheritLabels }: CommandOptions,
+  ): Result<CallTarget> {
     if (this.#code.manifest.workflow?.sealed)
       return failure('CAPABILITY_DENIED', {
         capability: 'child',
@@ -289,7 +293,11 @@ export class CallTargets {
     if (!found.ok) return found;
     const wanted = isSibling ? codeKeyOf(this.#run.args) : this.#keyOf(target);
     this.pin(wanted, found.value);
-    const child = { isDetached: detached === true, ...(isSibling && { name: target }) };
+    const child = {
+      isDetached: detached === true,
+      inheritLabels,
+      ...(isSibling && { name: target }),
+    };
     return success({ skill: found.value, input, wanted, child });
   }
 
@@ -470,6 +478,7 @@ export class CallTargets {
       },
       trace: traceOfAttempt(trace, { step: step.id, call }, attempt),
       callerTrace,
+      callerContext: args.terms.callerContext,
       task: taskOf(this.#run.record.started, step.id, call),
       timeoutMs: Math.min(step.timeoutMs ?? defaultTimeoutMs, budget.callLeftMs),
     });

@@ -188,7 +188,13 @@ export class CommandSteps {
   #enqueue(id: string, command: Command): void {
     const { seq = 0, via = 'skill' } = this.#history.commands.get(id) ?? {};
     const options = optionsOf(command, via === 'workflow');
-    const { detached: _, withoutInput: __, fetch, ...settings } = options.ok ? options.value : {};
+    const {
+      detached: _,
+      inheritLabels: ___,
+      withoutInput: __,
+      fetch,
+      ...settings
+    } = options.ok ? options.value : {};
     const step = { id, skill: command.target, ...settings };
     const live = new LiveStep(step, NO_SKILLS, { input: null, steps: {} }, this.#run.system.clock);
     const open = { seq, via, command, options, live };

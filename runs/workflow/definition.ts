@@ -21,7 +21,7 @@ import type { RelatedDefinition, RunDefinition } from '../engine/run-args.ts';
 export const PARENT_LABEL = 'skein/parent';
 const DEPTH_LABEL = 'skein/depth';
 /** Marks a child that its parent does not await. */
-const DETACHED_LABEL = 'skein/detached';
+export const DETACHED_LABEL = 'skein/detached';
 /** The first run of a workflow that has continued as new. */
 export const FIRST_LABEL = 'skein/first';
 /** Marks the runs of a package that uses flow control. */
@@ -97,6 +97,8 @@ export interface Child {
   readonly skill: SkillPackage;
   readonly input: Json;
   readonly isDetached?: boolean | undefined;
+  /** What the child inherits. */
+  readonly labels?: Readonly<Record<string, string>>;
   /** The parent's step that starts it, unless tracing is off. */
   readonly step?: TraceContext | undefined;
 }
@@ -117,7 +119,7 @@ export function childDefinition(
     callerTrace,
     awaitedBy = [],
   }: RunDefinition,
-  { runId, name, wanted, skill, input, isDetached, step }: Child,
+  { runId, name, wanted, skill, input, isDetached, step, labels: ofParent }: Child,
 ): Result<RelatedDefinition> {
   const depth = Number(plan.labels?.[DEPTH_LABEL] ?? 0) + 1;
   if (depth > LIMITS.workflowDepth) {
@@ -125,6 +127,7 @@ export function childDefinition(
     return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: plan.plan, ...limit });
   }
   const labels = {
+    ...ofParent,
     [PARENT_LABEL]: parent,
     [DEPTH_LABEL]: String(depth),
     ...(isDetached && { [DETACHED_LABEL]: 'true' }),

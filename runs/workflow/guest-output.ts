@@ -36,6 +36,7 @@ export interface Command {
 export type CommandOptions = Timing &
   Pick<Step, 'verify' | 'place'> & {
     readonly detached?: boolean;
+    readonly inheritLabels?: boolean;
     /** Submitted code has passed `undefined`, which a command holds as `null`. */
     readonly withoutInput?: boolean;
     readonly fetch?: FetchHint;
@@ -126,6 +127,7 @@ const OPTIONS = {
   ...TimingSchema.properties,
   verify,
   place,
+  inheritLabels: flag,
   detached: flag,
   withoutInput: flag,
   fetch: Type.Optional(FetchHintSchema),

@@ -19,6 +19,13 @@ export const withOwnLabels = (labels: Labels, own: Labels): Labels => ({
   ...select(labels, true),
 });
 
+/** Marks a run that has inherited its parent's labels, and so passes its own on. */
+const INHERITS_LABEL = 'skein/inherits-labels';
+
+/** Returns the labels that a child gets from its parent. Without the option, it follows the parent's own start. */
+export const labelsForChild = (parent: Labels, inherits = INHERITS_LABEL in parent): Labels =>
+  inherits ? { ...select(parent, false), [INHERITS_LABEL]: 'true' } : {};
+
 /** Returns the labels after a call of `ctx.setLabels`. Fails with ARGUMENT_INVALID. */
 export function changeLabels(labels: Labels, given: Json): Result<Labels> {
   const changes = checkChanges(given);

@@ -55,6 +55,7 @@ export interface NodeVirtualParts {
   readonly halted: () => SkeinError | undefined;
   readonly snapshotBytes?: number | undefined;
   readonly onTurn?: TurnObserver | undefined;
+  readonly publishesFailures?: () => boolean;
   readonly sendToRuns?: (payload: unknown) => Promise<Result<void>>;
 }
 
@@ -103,6 +104,7 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     halted: () => halted() ?? lossError(),
     onTurn,
     sendToRuns: parts.sendToRuns,
+    publishesFailures: parts.publishesFailures,
     recovers,
     receiptsMs: parts.receiptsMs,
     admitGrowth: parts.admitGrowth,

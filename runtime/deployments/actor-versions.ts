@@ -1,6 +1,7 @@
 /** Executes each turn of a sandboxed actor on the version that `routeTurn` chooses, of a deployment or of a registered package. */
 import { gt } from 'semver';
 import {
+  actorName,
   codeIdOf,
   type DurableActorTurn,
   describeActor,
@@ -63,9 +64,9 @@ export class ActorVersions {
   readonly #shapes = new Map<string, ActorShape>();
   readonly #warned = new Map<string, true>();
 
-  constructor(deps: KindDependencies) {
+  constructor(deps: KindDependencies, runTurn: TurnRunner = sandboxedTurns(deps)) {
     this.#deps = deps;
-    this.#runTurn = sandboxedTurns(deps);
+    this.#runTurn = runTurn;
     this.conversions = new StateConversions(deps);
     this.turns = new TurnCounts(deps.system.clock);
   }
@@ -180,7 +181,9 @@ export class ActorVersions {
     if (code) ctx.describe?.({ version: versionNameOf(code) });
     const ended = await this.#runTurn(turn, state, ctx);
     const [version, outcome] = [code?.deployment, outcomeOf(ended)];
-    if (version && outcome) this.turns.count(turn.tenant, version, outcome);
+    // One poison message fails again and again, whichever version is deployed meanwhile.
+    const isRepeated = outcome === 'failed' && ctx.isRetry;
+    if (version && outcome && !isRepeated) this.turns.count(turn.tenant, version, outcome);
     return ended;
   }
 
@@ -324,5 +327,6 @@ const needsOf = (
 function noVersionFor(turn: DurableActorTurn, state: Readonly<StoredActorState>): Failure {
   const { kind, name } = needsOf(turn, state).handler;
   const reason = `no stored version has the ${kind} ${name} and can read state version ${state.stateVersion ?? 1}. Deploy one that does, or roll back`;
-  return awaitingCode(failure('VIRTUAL_STATE_INVALID', { actor: turn.address, reason }).error);
+  const actor = actorName(turn.skill, turn.key);
+  return awaitingCode(failure('VIRTUAL_STATE_INVALID', { actor, reason }).error);
 }

@@ -20,6 +20,8 @@ export interface VersionRecord extends Upload {
   readonly version: string;
   readonly deployedAtMs: number;
   readonly access: ToolAccess;
+  /** The platform has uploaded it as code that the tenant's keys cannot change. */
+  isLocked?: true;
   /** No run can start from a retired version. It is deleted unless it turns out to be in use. */
   retiredAtMs?: number;
   /** The version only finishes the work that it has. */
@@ -119,6 +121,11 @@ export function refuseSharedNames(
   for (const name of allNames(defines)) {
     const owner = ownerOf(catalog, name)?.name ?? id.name;
     if (owner === id.name) continue;
+    if (isLocked(deploymentIn(catalog, owner)))
+      return refused(
+        id,
+        `${name} belongs to the deployment ${owner}, which the platform has locked. Rename it`,
+      );
     const remedy = `Rename it, deploy under the name ${owner}, or run \`skein workflows deployments ${owner} --remove\``;
     return refused(id, `${name} belongs to the deployment ${owner}. ${remedy}`);
   }
@@ -147,18 +154,62 @@ export function refuseOtherService(
   return refused(id, reason);
 }
 
-/** A key does not rely on the upload of a weaker key, whose bundles the version does not vouch for. */
-export function isStoredFor(catalog: Catalog, id: DeploymentVersion, access: ToolAccess): boolean {
-  const stored = versionIn(catalog, id);
-  return stored !== undefined && TOOL_ACCESS.indexOf(stored.access) >= TOOL_ACCESS.indexOf(access);
+/** What the sender of a request may do. */
+export interface Rights {
+  readonly access: ToolAccess;
+  /** The sender is an admin who acts for a customer, so `access` is that of the customer's code. */
+  readonly isPlatform?: boolean | undefined;
 }
+
+/** Returns whether only the platform may change a deployment. */
+export const isLocked = (deployment: DeploymentRecord | undefined): boolean =>
+  deployment?.versions.some((each) => each.isLocked) ?? false;
+
+/** Returns whether a version has a name that belongs to locked code, without being that code. */
+export function shadowsLockedCode(catalog: Catalog, id: DeploymentVersion, name: string): boolean {
+  const owner = ownerOf(catalog, name);
+  if (!owner || !isLocked(owner)) return false;
+  return (
+    owner.name !== id.name || !(owner.current === id.version || versionIn(catalog, id)?.isLocked)
+  );
+}
+
+/** A key does not rely on the upload of a weaker key, whose bundles the version does not vouch for. */
+export function isStoredFor(
+  catalog: Catalog,
+  id: DeploymentVersion,
+  wanted: Rights & { readonly isLocked?: boolean | undefined },
+): boolean {
+  const stored = versionIn(catalog, id);
+  if (!stored || (wanted.isLocked && !stored.isLocked)) return false;
+  return TOOL_ACCESS.indexOf(stored.access) >= TOOL_ACCESS.indexOf(wanted.access);
+}
+
+export const mayLock = ({ access, isPlatform }: Rights): boolean =>
+  access === 'all' || isPlatform === true;
+
+/** A tenant's key must not change or read the code that the platform has locked. */
+export const refuseLocked = (
+  catalog: Catalog,
+  id: DeploymentVersion,
+  rights: Rights,
+): Failure | undefined =>
+  isLocked(deploymentIn(catalog, id.name)) && !mayLock(rights)
+    ? refused(
+        id,
+        'the platform has locked this deployment, so only an admin key can change it or read its files',
+      )
+    : undefined;
 
 /** A key that only starts runs must not replace the code of an application. */
 export function refuseWeakerKey(
   catalog: Catalog,
   id: DeploymentVersion,
-  access: ToolAccess,
+  rights: Rights,
 ): Failure | undefined {
+  const locked = refuseLocked(catalog, id, rights);
+  if (locked) return locked;
+  const { access } = rights;
   const { versions = [] } = deploymentIn(catalog, id.name) ?? {};
   if (access !== 'public' || versions.every((each) => each.access === 'public')) return undefined;
   return refused(id, 'only a key that serves tools, or an admin key, can change this deployment');

@@ -71,12 +71,12 @@ export class ChangeReports {
   async ofNewCode(
     tenant: string,
     catalog: Catalog,
-    { access, share }: DeployRequest,
+    { access, isPlatform, share }: DeployRequest,
     { name, version }: DeploymentVersion,
     code: DeployedCode,
   ): Promise<DeploymentResult> {
     const id = { name, version };
-    refuse(refuseUpload(catalog, { ...id, access }, code));
+    refuse(refuseUpload(catalog, { ...id, access, isPlatform }, code));
     const replaced = deploymentIn(catalog, name)?.current;
     const isRamp = share !== undefined && replaced !== undefined;
     const impact = await this.#work.impactOf(tenant as TenantId, {

@@ -15,7 +15,7 @@ import {
   success,
   valueIn,
 } from '../../contracts/index.ts';
-import type { DeploymentLookup, IntendedRun } from '../../runs/index.ts';
+import type { DeploymentLookup, IntendedRun, StartRouting } from '../../runs/index.ts';
 import {
   type DefinedNames,
   type DeployedCode,
@@ -29,9 +29,11 @@ import {
   type Catalog,
   deploymentIn,
   isAbandoned,
+  isLocked,
   notDeployed,
   ownerOf,
   refused,
+  shadowsLockedCode,
   type Upload,
   versionIn,
 } from './catalog.ts';
@@ -73,8 +75,13 @@ export class DeployedLookup implements DeploymentLookup {
     this.#reads = new RequestCoalescer(parts.ports.timers);
   }
 
-  readonly toStart: DeploymentLookup['toStart'] = (tenant, name, id, routing = {}) =>
+  readonly toStart: DeploymentLookup['toStart'] = (tenant, name, named, routing = {}) =>
     resultOf(async () => {
+      // A caller that names a version must not thereby choose the code of a locked workflow.
+      const id =
+        named && !choosesLockedCode(await this.known(tenant), named, name, routing)
+          ? named
+          : undefined;
       const isOffered = (catalog: Catalog): boolean => {
         if (!id) return ownerOf(catalog, name) !== undefined;
         const record = versionIn(catalog, id);
@@ -112,11 +119,17 @@ export class DeployedLookup implements DeploymentLookup {
   readonly inVersion: DeploymentLookup['inVersion'] = (tenant, name, id) =>
     resultOf(async () => {
       const catalog = await this.#catalogWith(tenant, (each) => versionIn(each, id));
+      if (shadowsLockedCode(catalog, id, name)) return valueIn(await this.toStart(tenant, name));
       return packageIn(await this.load(tenant, catalog, id), name);
     });
 
   readonly defines: DeploymentLookup['defines'] = (tenant, name) =>
     resultOf(async () => ownerOf(await this.#catalogWith(tenant, () => true), name) !== undefined);
+
+  /** Returns whether a workflow or an actor belongs to a locked deployment. Fails as the store does. */
+  isLockedName(tenant: string, name: string): Promise<Result<boolean>> {
+    return resultOf(async () => isLocked(ownerOf(await this.refresh(tenant), name)));
+  }
 
   /** Returns the current version of the deployment that has a name. Fails with SKILL_NOT_FOUND, or as the store does. */
   async current(tenant: string, name: string): Promise<Result<DeployedPackages>> {
@@ -157,6 +170,7 @@ export class DeployedLookup implements DeploymentLookup {
       for (const record of versions) {
         if (!(await this.namesOf(tenant, record)).actors.includes(kind)) continue;
         const id = { name, version: record.version };
+        if (shadowsLockedCode(catalog, id, kind)) continue;
         found.push({
           id: formatDeployment(id),
           codeId: record.id,
@@ -245,7 +259,11 @@ export class DeployedLookup implements DeploymentLookup {
         const code = (await decompress(text)) as DeployedCode;
         cached.length = code.sources.reduce((sum, source) => sum + source.length, 0);
         this.#trim();
-        return packagesOf({ name: id.name, version: id.version, access: upload.access }, code);
+        const lock = upload.isLocked && { isLocked: upload.isLocked };
+        return packagesOf(
+          { name: id.name, version: id.version, access: upload.access, ...lock },
+          code,
+        );
       } catch (thrown) {
         this.#versions.delete(upload.id);
         throw thrown;
@@ -287,6 +305,18 @@ export const workflowsIn = (packages: DeployedPackages): readonly SkillManifest[
 /** Returns the sorted names of the workflows that an event starts. */
 export const subscribersOf = (workflows: readonly SkillManifest[], event: string): string[] =>
   workflows.flatMap(({ name, workflow }) => (workflow?.on?.includes(event) ? name : [])).sort();
+
+/** Only a run that has been promised to a locked version may name one, because the platform decides which serves. */
+function choosesLockedCode(
+  catalog: Catalog,
+  id: DeploymentVersion,
+  name: string,
+  { isAccepted, isRouted }: StartRouting,
+): boolean {
+  return isAccepted || isRouted
+    ? shadowsLockedCode(catalog, id, name)
+    : isLocked(ownerOf(catalog, name));
+}
 
 const currentNamesIn = ({ deployments }: Catalog): readonly string[] =>
   deployments.flatMap(({ defines }) => allNames(defines));

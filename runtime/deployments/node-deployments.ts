@@ -19,16 +19,21 @@ import {
   valueIn,
   within,
 } from '../../contracts/index.ts';
+import { refuseBeforeUpgrade } from '../../runs/index.ts';
 import { type DefinedNames, type DeployedCode, decompress } from '../../skills/index.ts';
 import type { AuditEvent } from '../policy/audit-operator.ts';
 import {
   type Catalog,
   deploymentIn,
   existingDeployment,
+  isLocked,
   isStoredFor,
+  mayLock,
   notDeployed,
+  type Rights,
   refuse,
   refused,
+  refuseLocked,
   refuseWeakerKey,
   storedVersion,
   versionIn,
@@ -37,6 +42,7 @@ import {
 import { ChangeReports, REPORT_MS } from './change-reports.ts';
 import { CATALOG_VALID_MS, DeployedLookup, type LookupParts } from './deployed-lookup.ts';
 import { EventRoutes } from './event-routes.ts';
+import { refuseSubscriptions } from './failure-subscriptions.ts';
 import { impactOfLeftOut } from './impact.ts';
 import { LiveWork, type LiveWorkParts } from './live-work.ts';
 import {
@@ -69,6 +75,7 @@ export interface DeploymentReport {
   readonly name: string;
   readonly current: string;
   readonly isPinned: boolean;
+  readonly isLocked?: boolean;
   readonly ramp?: { readonly version: string; readonly share: number };
   readonly versions: readonly (DefinedNames & {
     readonly version: string;
@@ -87,6 +94,8 @@ export interface NodeDeploymentsParts
   readonly isInCluster: boolean;
   /** Returns the data format that the node writes. */
   readonly format: () => number;
+  /** Prepares the failure events for the subscribers of a new version. Rejects if that is not durable. */
+  readonly subscribe?: ((tenant: string, code: DeployedCode) => Promise<void>) | undefined;
   /** Lists the replicas of the cluster. */
   readonly replicas: () => readonly RunningVersion[];
   readonly outcomes: OutcomeSources;
@@ -95,6 +104,7 @@ export interface NodeDeploymentsParts
 
 /** Nodes of an earlier data format ignore ramps and withdrawals. */
 const ROLLOUT_FORMAT = 6;
+const ADMIN: Rights = { access: 'all' };
 
 export class NodeDeployments {
   readonly lookup: DeployedLookup;
@@ -127,15 +137,19 @@ export class NodeDeployments {
    * Stores a version unless it exists, and lets it serve as the request says. Fails with DEPLOYMENT_NOT_FOUND if that needs
    * `code`, with ARGUMENT_INVALID or DEPLOYMENT_REFUSED, or as `build`, `admit` and the store do.
    */
-  deploy(tenant: string, request: DeployRequest): Promise<Result<DeploymentResult>> {
+  deploy(tenant: string, given: DeployRequest): Promise<Result<DeploymentResult>> {
     const guard = this.#parts.tenants?.guardAgainstDeletion(tenant);
     return resultOf(async () => {
-      this.#checkRollout(request);
+      this.#checkRollout(given);
+      const request = await this.#withLock(tenant, given);
       const receive = async () => {
         const requested = await this.#uploads.read(tenant, request, guard);
         const { code, ...id } = requested;
         const before = await this.#parts.store.catalog(tenant);
+        const unfit = code && refuseSubscriptions(tenant, code, this.#parts.format());
+        if (unfit) valueIn(unfit);
         if (request.dryRun) return { requested, before };
+        if (code) await this.#parts.subscribe?.(tenant, code);
         await this.#keepEarlierFields(tenant, before, id);
         if (code) await this.#uploads.add(tenant, { ...request, ...id }, code);
         return { requested, before };
@@ -183,6 +197,7 @@ export class NodeDeployments {
             name,
             current,
             isPinned,
+            ...(isLocked(deploymentIn(catalog, name)) && { isLocked: true }),
             ...(ramp && { ramp: { version: ramp.version, share: ramp.share } }),
             versions: await Promise.all(described),
           };
@@ -208,12 +223,18 @@ export class NodeDeployments {
     );
   }
 
-  /** Returns the uploaded files of a version, by default the current one. Fails with DEPLOYMENT_NOT_FOUND. */
-  files(tenant: string, name: string, version?: string): Promise<Result<SourceFiles | null>> {
+  /** Returns the uploaded files of a version, by default the current one. Fails with DEPLOYMENT_NOT_FOUND or DEPLOYMENT_REFUSED. */
+  files(
+    tenant: string,
+    name: string,
+    version?: string,
+    rights: Rights = ADMIN,
+  ): Promise<Result<SourceFiles | null>> {
     return resultOf(async () => {
       const { store } = this.#parts;
       const catalog = await store.catalog(tenant);
       const id = { name, version: version ?? existingDeployment(catalog, name).current };
+      refuse(refuseLocked(catalog, id, rights));
       const text =
         (await store.code(tenant, storedVersion(catalog, id))) ?? valueIn<never>(notDeployed(id));
       return ((await decompress(text)) as DeployedCode).files ?? null;
@@ -226,12 +247,14 @@ export class NodeDeployments {
     name: string,
     version: string | null,
     by: string,
+    rights: Rights = ADMIN,
   ): Promise<Result<{ readonly name: string; readonly impact: readonly DeploymentImpact[] }>> {
     return resultOf(async () => {
       const running = this.#running(tenant);
       const before = await this.#parts.store.catalog(tenant);
       if (version !== null) await this.#keepEarlierFields(tenant, before, { name, version });
       const after = await this.#change(tenant, async (catalog) => {
+        refuse(refuseWeakerKey(catalog, { name, version: version ?? '' }, rights));
         existingDeployment(catalog, name).isPinned = version !== null;
         if (version === null) await this.#follow(tenant, catalog, name, running);
         else makeCurrent(catalog, await this.#named(tenant, catalog, { name, version }));
@@ -247,6 +270,7 @@ export class NodeDeployments {
     name: string,
     by: string,
     access: ToolAccess = 'all',
+    isPlatform = false,
   ): Promise<Result<RemovalResult & { readonly name: string }>> {
     return resultOf(async () => {
       const impact = await this.#reports.ofRemoval(
@@ -257,7 +281,9 @@ export class NodeDeployments {
       const inUse = await this.#openRunOf(tenant, name);
       await this.#change(tenant, (catalog) => {
         const removed = existingDeployment(catalog, name);
-        refuse(refuseWeakerKey(catalog, { name, version: removed.current }, access));
+        refuse(
+          refuseWeakerKey(catalog, { name, version: removed.current }, { access, isPlatform }),
+        );
         if (inUse)
           refuse(
             refused(
@@ -287,6 +313,26 @@ export class NodeDeployments {
     });
   }
 
+  /** An upload of the platform to a locked deployment is locked too. */
+  async #withLock(tenant: string, request: DeployRequest): Promise<DeployRequest> {
+    const { name, version = '', isLocked: wanted } = request;
+    const id = { name, version };
+    if (wanted && !mayLock(request)) refuse(refused(id, 'only an admin key can lock a deployment'));
+    if (wanted) refuse(refuseBeforeUpgrade('isLocked', this.#parts.format()));
+    if (wanted !== undefined && !hasContent(request))
+      refuse(
+        failure('ARGUMENT_INVALID', {
+          argument: 'isLocked',
+          found: 'no upload',
+          expected: '`files` or `code` as well',
+        }),
+      );
+    if (wanted || !hasContent(request) || !mayLock(request)) return request;
+    if (!isLocked(deploymentIn(await this.#parts.store.catalog(tenant), name))) return request;
+    if (wanted === false) refuse(refused(id, 'it stays locked until it is deleted'));
+    return { ...request, isLocked: true };
+  }
+
   #checkRollout(request: DeployRequest): void {
     const { name, version = '', share, withdraws, keepsCurrent } = request;
     const invalid = (argument: string, found: string, expected: string): void =>
@@ -311,13 +357,13 @@ export class NodeDeployments {
     request: DeployRequest,
     { name, version }: DeploymentVersion,
   ): Promise<void> {
-    const { keepsCurrent, access, share, withdraws } = request;
+    const { keepsCurrent, share, withdraws } = request;
     const [id, running] = [{ name, version }, this.#running(tenant)];
     // Only a replica that connects sends `keepsCurrent`. It offers its version, and overrules no operator.
     if (keepsCurrent !== undefined) {
-      if (!isStoredFor(catalog, id, access)) refuse(notDeployed(id));
+      if (!isStoredFor(catalog, id, request)) refuse(notDeployed(id));
       delete storedVersion(catalog, id).retiredAtMs;
-      if (keepsCurrent || refuseWeakerKey(catalog, id, access)) return;
+      if (keepsCurrent || refuseWeakerKey(catalog, id, request)) return;
       if (share === undefined)
         return this.#follow(tenant, catalog, name, [formatDeployment(id), ...running]);
       if (mayStartRamp(catalog, id)) ramp(catalog, await this.#named(tenant, catalog, id), share);
@@ -326,7 +372,7 @@ export class NodeDeployments {
     const named = await this.#named(tenant, catalog, id);
     const deployment = existingDeployment(catalog, name);
     const isCurrent = deployment.current === version;
-    const weaker = refuseWeakerKey(catalog, id, access);
+    const weaker = refuseWeakerKey(catalog, id, request);
     if (weaker && isCurrent && !withdraws && share === undefined) return;
     refuse(weaker);
     if (withdraws) {

@@ -22,7 +22,7 @@ import { DeploymentUpkeep } from './upkeep.ts';
 interface LaterParts
   extends Pick<
     NodeDeploymentsParts,
-    'replicas' | 'tenants' | 'deliveriesOf' | 'schedulesOf' | 'outcomes'
+    'replicas' | 'tenants' | 'deliveriesOf' | 'schedulesOf' | 'outcomes' | 'subscribe'
   > {
   readonly stopping: AbortSignal;
   readonly sandbox: () => WorkflowSandbox;
@@ -41,6 +41,7 @@ export function openDeployments(
     schedulesOf,
     searchRuns,
     stopping,
+    subscribe,
     tenants,
     deliveriesOf,
   }: LaterParts,
@@ -61,6 +62,7 @@ export function openDeployments(
     refusesInput: (run) => refusesInput(run, sandbox(), effects.tenants.ceilingOf(run.tenant)),
     outcomes,
     replicas,
+    subscribe,
     tenants,
     audit: auditTo(opened.stores.journal, main.system.log),
     search: (tenant, id, which) =>

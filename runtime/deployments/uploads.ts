@@ -9,7 +9,6 @@ import {
   type Ports,
   type Result,
   type SourceFiles,
-  type ToolAccess,
   valueIn,
 } from '../../contracts/index.ts';
 import { compress, type DeployedCode, namesIn, versionOf } from '../../skills/index.ts';
@@ -20,6 +19,7 @@ import {
   existingDeployment,
   isStoredFor,
   notDeployed,
+  type Rights,
   refuse,
   refused,
   refuseOtherService,
@@ -34,7 +34,7 @@ import { reserveParts, storePart } from './upload-parts.ts';
 import { addKinds, refuseFull } from './upload-quotas.ts';
 
 /** `DeployRequestSchema` describes its fields. */
-export interface DeployRequest {
+export interface DeployRequest extends Rights {
   readonly name: string;
   readonly version?: string;
   readonly files?: SourceFiles;
@@ -46,7 +46,7 @@ export interface DeployRequest {
   readonly dryRun?: boolean;
   /** Who has deployed, or decided on a ramp, a promotion or a withdrawal, for the audit log. */
   readonly by?: string;
-  readonly access: ToolAccess;
+  readonly isLocked?: boolean;
   /** The code is a customer's, so its new actor kinds go to the shared type. */
   readonly isHosted?: boolean;
 }
@@ -87,14 +87,14 @@ export class Uploads {
   async read(tenant: string, given: DeployRequest, guard?: () => void): Promise<RequestedVersion> {
     const { store, build, admit } = this.#parts;
     const request = await this.#joined(tenant, given, guard);
-    const { name, files, access } = request;
+    const { name, files } = request;
     if (files && (request.version ?? request.code) !== undefined) refuse(invalidUpload('both'));
     guard?.();
     const { version, code } = files ? valueIn(await build(tenant, files)) : request;
     if (version === undefined) return valueIn<never>(invalidUpload('neither'));
     // An editor reads the files back, so even a change that leaves the bundles alike is a new version.
     const id = { name, version: files ? versionOf(canonicalJson([version, files])) : version };
-    if (code === undefined || isStoredFor(await store.catalog(tenant), id, access)) return id;
+    if (code === undefined || isStoredFor(await store.catalog(tenant), id, request)) return id;
     const admitted = valueIn(await admit(tenant, { name, version, code }));
     guard?.();
     return { ...id, code: { ...admitted, files } };
@@ -108,6 +108,7 @@ export class Uploads {
   ): Promise<void> {
     const { store, ports, tenants } = this.#parts;
     const { name, version, access, keepsCurrent, share } = built;
+    const lock = built.isLocked && ({ isLocked: true } as const);
     const [defines, text] = [namesIn(code), await compress(code)];
     const id = Buffer.from(ports.random.bytes(12)).toString('base64url');
     const upload: Upload = { id, chunks: chunksIn(text) };
@@ -127,7 +128,7 @@ export class Uploads {
     await store.writeCode(tenant, upload, text, defines);
     await this.#change(tenant, (catalog) => {
       // Another node has stored the same version meanwhile, so this copy stays garbage.
-      if (isStoredFor(catalog, built, access)) return;
+      if (isStoredFor(catalog, built, built)) return;
       if (ports.clock.wallMs() - deployedAtMs > UPLOAD_MS_MAX / 2)
         refuse(failure('OVERLOADED', { reason: 'storing the deployment took too long' }));
       refuse(refuseUpload(catalog, built, code));
@@ -139,7 +140,7 @@ export class Uploads {
           chunks: weaker.chunks,
           dueAtMs: deployedAtMs + UPLOAD_MS_MAX,
         });
-        return void Object.assign(weaker, upload, { access });
+        return void Object.assign(weaker, upload, { access, ...lock });
       }
       if (!deploymentIn(catalog, name))
         catalog.deployments.push({
@@ -151,7 +152,14 @@ export class Uploads {
         });
       const deployment = existingDeployment(catalog, name);
       const folder = code.origin?.name === name ? code.origin.folder : undefined;
-      const record = { version, deployedAtMs, access, ...upload, ...(folder && { folder }) };
+      const record = {
+        version,
+        deployedAtMs,
+        access,
+        ...lock,
+        ...upload,
+        ...(folder && { folder }),
+      };
       const isFirst = deployment.current === version;
       if (keepsCurrent && !isFirst) return void deployment.versions.push(record);
       deployment.versions.unshift(record);
@@ -182,10 +190,10 @@ export class Uploads {
 /** Returns DEPLOYMENT_REFUSED if new code may not become a version of the deployment. */
 export const refuseUpload = (
   catalog: Catalog,
-  request: DeploymentVersion & Pick<DeployRequest, 'access'>,
+  request: DeploymentVersion & Rights,
   code: DeployedCode,
 ): Failure | undefined =>
-  refuseWeakerKey(catalog, request, request.access) ??
+  refuseWeakerKey(catalog, request, request) ??
   refuseSharedNames(catalog, request, namesIn(code)) ??
   refuseOtherService(catalog, request, code);
 

@@ -1,8 +1,11 @@
 /** Takes one erasure through its states. Each is safe to repeat, so any node can continue from the stored one. */
+
 import {
+  DEFAULT_TENANT,
   type ErasureRemainder,
   type ErasureReport,
   errorOf,
+  FAILED_TENANT_LABEL,
   type KeyedMutex,
   type Ports,
   resultOf,
@@ -16,10 +19,11 @@ import {
   type RunSummary,
   type RunTarget,
 } from '../../runs/index.ts';
+import type { StoredJob } from '../jobs/job-store.ts';
 import type { AuditEvent } from '../policy/audit-operator.ts';
 import type { NodeTenants } from '../tenants/node-tenants.ts';
 import type { ErasureLog } from './erasure-log.ts';
-import type { Erasure, ErasureStore, StoredErasure } from './erasure-store.ts';
+import type { Erasure, ErasureStore } from './erasure-store.ts';
 import { remainder } from './remainders.ts';
 
 /** How many things of one kind a step has deleted. */
@@ -33,6 +37,8 @@ export interface ErasableData {
   readonly deleteRuns: (tenant: string, runs: readonly ErasedRun[]) => Promise<number>;
   /** Withdraws the runs that wait for their start, and returns their number. */
   readonly withdrawRuns: (tenant: string, target: RunTarget) => Promise<number>;
+  /** Returns whether the platform may have runs that were started by the failures of other tenants. */
+  readonly hasFailureHandlers?: () => Promise<boolean>;
   /** Deletes everything of a tenant but its runs, in steps. */
   readonly deleteTenant: (tenant: string) => AsyncIterator<Deleted, void>;
   /** Removes the deleted runs and events, and the other data of a deleted tenant, from the cluster's streams. */
@@ -68,9 +74,9 @@ const CONFIRM_POLL_MS_MAX = 2_000;
 export class ErasureJob {
   readonly #parts: ErasureJobParts;
   readonly #shared: SharedByJobs;
-  #stored: StoredErasure;
+  #stored: StoredJob<Erasure>;
 
-  constructor(stored: StoredErasure, parts: ErasureJobParts, shared: SharedByJobs) {
+  constructor(stored: StoredJob<Erasure>, parts: ErasureJobParts, shared: SharedByJobs) {
     this.#stored = stored;
     this.#parts = parts;
     this.#shared = shared;
@@ -78,7 +84,7 @@ export class ErasureJob {
 
   /** Rejects if a step fails, or if another node has taken the erasure over. */
   async run(): Promise<void> {
-    const { tenant, target } = this.#stored.erasure;
+    const { tenant, target } = this.#stored.job;
     try {
       if (target) await this.#shared.byTenant.take(tenant, () => this.#delete(target));
       if (this.#report.state === 'purging') await this.#purge();
@@ -87,11 +93,11 @@ export class ErasureJob {
       await resultOf(() => this.#save({ problem: errorOf(thrown).code }));
       throw thrown;
     }
-    await this.#parts.store.archive(this.#stored.erasure);
+    await this.#parts.store.archive(this.#stored.job);
   }
 
   get #report(): ErasureReport {
-    return this.#stored.erasure.report;
+    return this.#stored.job.report;
   }
 
   get #isOfTenant(): boolean {
@@ -99,7 +105,7 @@ export class ErasureJob {
   }
 
   async #delete(target: RunTarget): Promise<void> {
-    const { tenant } = this.#stored.erasure;
+    const { tenant } = this.#stored.job;
     await this.#save({});
     if (this.#isOfTenant) await this.#deleteTenant(tenant);
     else {
@@ -119,13 +125,21 @@ export class ErasureJob {
       const steps = data.deleteTenant(tenant);
       const next = () => this.#shared.inTurn(() => steps.next());
       for (let step = await next(); !step.done; step = await next()) await this.#count(step.value);
+      if (!(await this.#affectsPlatform())) continue;
+      const handlers = { label: `${FAILED_TENANT_LABEL}=${tenant}` };
+      await this.#count(['runs', await data.withdrawRuns(DEFAULT_TENANT, handlers)]);
+      await this.#deleteRuns(handlers, DEFAULT_TENANT);
     }
   }
 
-  #deleteRuns(target: RunTarget): Promise<void> {
+  /** The platform's handlers of a tenant's failures hold IDs of that tenant, so they are erased with it. */
+  async #affectsPlatform(): Promise<boolean> {
+    return this.#isOfTenant && (await this.#parts.data.hasFailureHandlers?.()) === true;
+  }
+
+  #deleteRuns(target: RunTarget, tenant: string = this.#stored.job.tenant): Promise<void> {
     const { data, notices } = this.#parts;
     const { inTurn } = this.#shared;
-    const { tenant } = this.#stored.erasure;
     return eraseRuns(target, {
       search: (filter) =>
         inTurn(async () => {
@@ -144,14 +158,17 @@ export class ErasureJob {
   }
 
   async #purge(): Promise<void> {
-    const left = await this.#parts.data.purge(this.#stored.erasure.tenant, this.#isOfTenant);
+    const left = await this.#parts.data.purge(this.#stored.job.tenant, this.#isOfTenant);
+    if (await this.#affectsPlatform()) await this.#parts.data.purge(DEFAULT_TENANT, false);
     await this.#save({ state: 'scrubbing', remains: [...this.#report.remains, ...left] });
   }
 
   /** Waits until the running nodes have erased their copies, and returns the others. */
   async #awaitNodes(): Promise<readonly ErasureRemainder[]> {
     const { notices, data, ports, stopping } = this.#parts;
-    const { tenant } = this.#stored.erasure;
+    const { tenant } = this.#stored.job;
+    if (await this.#affectsPlatform())
+      await notices.append({ kind: 'purged', tenant: DEFAULT_TENANT, isDeleted: false });
     const position = await notices.append({ kind: 'purged', tenant, isDeleted: this.#isOfTenant });
     this.#shared.onPurged();
     for (
@@ -169,7 +186,7 @@ export class ErasureJob {
 
   async #finish(left: readonly ErasureRemainder[]): Promise<void> {
     const { tenants, audit, ports } = this.#parts;
-    const { tenant, by, report } = this.#stored.erasure;
+    const { tenant, by, report } = this.#stored.job;
     const { id, scope, erased } = report;
     const remains = [...report.remains, ...left];
     await this.#save({});
@@ -193,7 +210,7 @@ export class ErasureJob {
 
   /** The write is conditional, so it also stops a node that is no longer the leader. */
   async #save(changes: Partial<ErasureReport>, more: Pick<Erasure, 'target'> = {}): Promise<void> {
-    const { erasure, revision } = this.#stored;
+    const { job: erasure, revision } = this.#stored;
     const report = { ...erasure.report, problem: undefined, ...changes };
     this.#parts.stopping.throwIfAborted();
     this.#stored = await this.#parts.store.write({ ...erasure, ...more, report }, revision);

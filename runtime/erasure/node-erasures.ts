@@ -1,18 +1,19 @@
 /** Accepts erasures, leads them on one node of the cluster, and keeps every node's own disk up to date. */
+
 import { hash } from 'node:crypto';
 import {
   type ErasureReport,
-  errorOf,
   failure,
   KeyedMutex,
   type Log,
   limitConcurrency,
   type Result,
-  reasonOf,
   resultOf,
   tenantOverload,
   valueIn,
 } from '../../contracts/index.ts';
+import { JobLeader } from '../jobs/job-leader.ts';
+import type { StoredJob } from '../jobs/job-store.ts';
 import { ErasureJob, type ErasureJobParts, type SharedByJobs } from './erasure-job.ts';
 import type { Erasure } from './erasure-store.ts';
 import type { LocalCopies } from './local-copies.ts';
@@ -34,7 +35,6 @@ export interface NodeErasuresParts extends ErasureJobParts {
   readonly isLeader: () => boolean;
 }
 
-const POLL_MS = 5_000;
 const UNFINISHED_MAX = 20;
 const STEPS_AT_ONCE = 2;
 /** A label selects the runs that had started by the request, according to the clocks of their own nodes. */
@@ -44,8 +44,7 @@ const ID = /^erasure-[0-9a-f]{24}$/;
 export class NodeErasures {
   readonly #parts: NodeErasuresParts;
   readonly #requests = new KeyedMutex();
-  /** The names of the tasks in progress. */
-  readonly #tasks = new Set<string>();
+  readonly #leader: JobLeader<Erasure>;
   readonly #shared: SharedByJobs = {
     byTenant: new KeyedMutex(),
     inTurn: limitConcurrency(STEPS_AT_ONCE),
@@ -54,20 +53,14 @@ export class NodeErasures {
 
   constructor(parts: NodeErasuresParts) {
     this.#parts = parts;
+    const execute = (stored: StoredJob<Erasure>) =>
+      new ErasureJob(stored, parts, this.#shared).run();
+    this.#leader = new JobLeader(parts, 'erasure', execute);
   }
 
   /** Polls for work until the node stops. */
   start(): void {
-    const { ports, stopping } = this.#parts;
-    if (stopping.aborted) return;
-    const cancel = (): void => timer.cancel();
-    const timer = ports.timers.after(POLL_MS, () => {
-      stopping.removeEventListener('abort', cancel);
-      this.#follow();
-      this.#lead();
-      this.start();
-    });
-    stopping.addEventListener('abort', cancel);
+    this.#leader.start(() => this.#follow());
   }
 
   /** Resolves once the erasure is durable. Fails with OVERLOADED, or as the store does. */
@@ -109,7 +102,7 @@ export class NodeErasures {
       body: { id, tenant, by: request.by, scope, ...(run && { run }) },
     });
     if (scope === 'tenant') valueIn(await tenants.markDeleting(tenant));
-    this.#lead();
+    this.#leader.lead();
     return erasure.report;
   }
 
@@ -134,32 +127,6 @@ export class NodeErasures {
   }
 
   #follow(): void {
-    void this.#once('copies', () => this.#parts.copies.catchUp());
-  }
-
-  #lead(): void {
-    const { store, isLeader } = this.#parts;
-    void this.#once('list', async () => {
-      for (const { tenant, report } of isLeader() ? await store.unfinished() : [])
-        void this.#once(report.id, async () => {
-          const stored = await store.read(tenant, report.id);
-          if (stored) await new ErasureJob(stored, this.#parts, this.#shared).run();
-        });
-    });
-  }
-
-  /** Starts a task unless it is in progress. After a failure, the next poll starts it again. */
-  async #once(task: string, work: () => Promise<void>): Promise<void> {
-    const { log, stopping } = this.#parts;
-    if (this.#tasks.has(task)) return;
-    this.#tasks.add(task);
-    try {
-      await work();
-    } catch (thrown) {
-      // An outage has alerts of its own.
-      const level = stopping.aborted || errorOf(thrown).retryable ? 'debug' : 'warn';
-      log[level]('erasure interrupted; will retry', { task, reason: reasonOf(thrown) });
-    }
-    this.#tasks.delete(task);
+    void this.#leader.once('copies', () => this.#parts.copies.catchUp());
   }
 }

@@ -24,6 +24,8 @@ import {
   type StoredTraces,
 } from '../../runs/index.ts';
 import { LOG_FOLDER, SPAN_FOLDER } from '../../telemetry/index.ts';
+import { leadsJobs } from '../jobs/open-jobs.ts';
+import { RunJobStore } from '../jobs/run-job-store.ts';
 import { auditTo } from '../policy/audit-operator.ts';
 import type { NodeCleanup } from '../services/node-cleanup.ts';
 import { type StorageSources, tenantActorsOf, tenantDataOf } from '../storage/open-storage.ts';
@@ -104,7 +106,7 @@ export function openErasures(
     audit: auditTo(opened.stores.journal, system.log),
     stopping: node.stopping.signal,
     isInCluster: opened.cluster !== undefined,
-    isLeader: () => options.resumesRuns !== false && (partitioned?.stored.isLeader ?? true),
+    isLeader: () => leadsJobs(node),
   });
   return { eraser, erasures };
 }
@@ -167,8 +169,10 @@ function erasableData(node: Sources, eraser: RunEraser, search: Search): Erasabl
       return atOwners('delete', runs);
     },
     withdrawRuns: (tenant, target) => node.triggers.events.erase(tenant, target),
+    hasFailureHandlers: () => node.triggers.failures.actor.hostIfUsed(),
     deleteTenant: (tenant) => data.delete(tenant),
     purge: async (tenant, isDeleted) => {
+      await new RunJobStore(node.base.opened.values).erase(tenant, isDeleted);
       if (partitioned)
         await purges.ask('runs', () =>
           sleep(ports.timers, PURGE_DELAY_MS).then(() => partitioned.stored.purge()),

@@ -120,8 +120,8 @@ export interface ReceiptsHook {
 export interface AlertsApi {
   /** Lists the alerts that are firing on any node, oldest first, whether or not they have been sent. */
   readonly list: () => Promise<readonly StandingAlert[]>;
-  /** @internal Lists the alerts that this node evaluates, for the other nodes. */
-  readonly ofNode?: () => Promise<readonly StandingAlert[]>;
+  /** @internal Lists the alerts that this node evaluates, for the other nodes. With `isCached`, the last evaluation answers. */
+  readonly ofNode?: (isCached?: boolean) => Promise<readonly StandingAlert[]>;
   /** Sends a test notification. Fails with SERVICE_UNKNOWN when there is no alert channel. */
   readonly test: () => Promise<Result<Json>>;
   /** Receives the nodes of the group that are down, from the group's supervisor. */

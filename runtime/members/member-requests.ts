@@ -17,7 +17,7 @@ export interface MemberOverview extends Pick<NodeFacts, 'work' | 'troubles' | 'w
 /** A request about one node. */
 export type MemberRequest =
   | WorkRequest
-  | { readonly kind: 'alerts' }
+  | { readonly kind: 'alerts'; readonly isCached?: boolean }
   | { readonly kind: 'overview' | 'status' | 'dead-letters' | 'resume' }
   | { readonly kind: 'drain'; readonly timeoutMs: number }
   | { readonly kind: 'resend'; readonly letter: number };
@@ -35,7 +35,7 @@ export interface RequestTarget {
   };
   readonly work?: (request: WorkRequest) => Promise<unknown>;
   /** Lists the alerts that the node itself evaluates. */
-  readonly alerts?: () => Promise<unknown>;
+  readonly alerts?: (isCached?: boolean) => Promise<unknown>;
   readonly uptimeMs: () => number;
   readonly restarts: () => Promise<number>;
 }
@@ -46,7 +46,8 @@ const DEAD_LETTERS_MAX = 100;
 
 const checkRequest = checker(
   Type.Union([
-    Type.Object({ kind: Type.Enum(['overview', 'status', 'dead-letters', 'resume', 'alerts']) }),
+    Type.Object({ kind: Type.Enum(['overview', 'status', 'dead-letters', 'resume']) }),
+    Type.Object({ kind: Type.Literal('alerts'), isCached: Type.Optional(Type.Boolean()) }),
     WorkRequestSchema,
     Type.Object({
       kind: Type.Literal('drain'),
@@ -73,7 +74,7 @@ export async function answerRequest(
     case 'dead-letters':
       return success(node.deadLetters().slice(-DEAD_LETTERS_MAX));
     case 'alerts':
-      return success(await target.alerts?.());
+      return success(await target.alerts?.(request.isCached));
     case 'work':
     case 'reports-work':
     case 'tenant-work':

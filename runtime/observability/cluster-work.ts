@@ -66,11 +66,11 @@ export class ClusterWork {
     this.local = parts.local;
   }
 
-  /** Asks the other nodes for the alerts that they evaluate. */
-  alertsOfOthers(): Promise<readonly MemberAnswer[]> {
+  /** Asks the other nodes for the alerts that they evaluate, or with `isCached` for those of their last evaluation. */
+  alertsOfOthers(isCached = false): Promise<readonly MemberAnswer[]> {
     const { self, members } = this.#parts;
     const others = members.names().filter(({ node }) => node !== self);
-    return members.askEach({ kind: 'alerts' }, QUERY_MS, others);
+    return members.askEach({ kind: 'alerts', isCached }, QUERY_MS, others);
   }
 
   /** Returns whether this node has the lowest ID of those whose release reports work. */

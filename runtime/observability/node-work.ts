@@ -86,15 +86,22 @@ export class NodeWork {
     },
   };
 
-  /** Counts the turns of all actors but Skein's own. Those of a type without tenants belong to the default tenant. */
+  /** Counts the turns and refused calls of all actors but Skein's own. Those of a type without tenants belong to the default tenant. */
   observe(actors: VirtualActors): void {
     actors.observeTurns((turn: TurnReport) => {
-      const { tenant, kind: name, cause, version = '' } = turn;
+      const { tenant, kind: name, cause } = turn;
+      // A retry may be of a message that is older than the version, so it is not held against that.
+      const version = turn.attempt > 1 ? '' : (turn.version ?? '');
       // Any caller can invent the names of methods, which must not use up the tenant's series.
       const isUnknown = turn.error?.code === 'MESSAGE_UNHANDLED';
       const method = isUnknown ? OVERFLOW : turn.method.slice(0, METHOD_LENGTH);
       if (turn.isInternal) return;
       this.turns.count({ tenant: tenant ?? DEFAULT_TENANT, name, method, cause, version }, turn);
+    });
+    actors.observeRefusals((call) => {
+      const { tenant, kind: name } = namesOf(call);
+      const method = call.method.slice(0, METHOD_LENGTH);
+      this.turns.countRefusal({ tenant, name, method, cause: 'call', version: '' });
     });
   }
 

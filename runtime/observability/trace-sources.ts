@@ -60,11 +60,15 @@ export function runTracesOf(
   const spansOf = async (mark: RecordedEvent): Promise<readonly SpanRecord[]> => {
     const id = mark.stream.slice(mark.stream.indexOf('/') + 1) as CorrelationId;
     // The node of a turn exports its spans.
-    const all = (await traceIn(journal, runs, id)).filter((span) => !(OF_TURN in span.attributes));
+    const found = await traceIn(journal, runs, id, undefined, true);
+    const all = found.filter((span) => !(OF_TURN in span.attributes));
     const run = runIn(all);
     const isChosen = isSampled(config, id, run && callerOf(run));
     // Tail sampling also keeps every run that has failed or was slow.
-    const isNotable = mark.type === TRACE_ENDED && run && (usual.isSlow(run) || run.error !== null);
+    const isNotable =
+      mark.type === TRACE_ENDED &&
+      run &&
+      (usual.isSlow(run) || run.error !== null || 'skein.retried' in run.attributes);
     if (!isChosen && !isNotable) return [];
     const stream = await journal.read(mark.stream);
     const isUnsent = unsentAt(mark, stream.ok ? stream.value : [], isChosen);

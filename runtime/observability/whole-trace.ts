@@ -7,14 +7,19 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { RunFilter, RunSummary } from '../../runs/index.ts';
-import { exportedTraceIdOf, partKindOf, type SpanRecord } from '../../telemetry/index.ts';
+import {
+  exportedTraceIdOf,
+  partKindOf,
+  type SpanRecord,
+  TURNS_FOUND_MAX,
+} from '../../telemetry/index.ts';
 import { deduplicateSpans, type Traces } from './node-traces.ts';
 
 /** The spans of a trace. The `traceId` of each is its correlation ID. */
 export interface WholeTrace {
   readonly traceId: string;
   readonly spans: readonly SpanRecord[];
-  /** The trace has more runs than the oldest ones, which are here. */
+  /** A limit was reached, so the trace may have further runs, turns or requests. */
   readonly isTruncated: boolean;
 }
 
@@ -65,5 +70,8 @@ export async function wholeTrace(
       const roots = spans.filter(partKindOf);
       return roots.some((root) => exportedTraceIdOf(root) === traceId) && roots.every(isVisible);
     });
-  return success({ traceId, spans: [...shown].flat(), isTruncated: ids.length > RUNS_MAX });
+  const spans = [...shown].flat();
+  const turns = spans.filter((span) => partKindOf(span) && partKindOf(span) !== 'run');
+  const isTruncated = ids.length > RUNS_MAX || turns.length >= TURNS_FOUND_MAX;
+  return success({ traceId, spans, isTruncated });
 }

@@ -15,6 +15,8 @@ export interface WorkTotals {
   ok: number;
   failed: number;
   rejected: number;
+  /** The calls that an overloaded actor has refused. */
+  refused: number;
   elapsedMs: number;
 }
 
@@ -57,6 +59,7 @@ export class WorkCounts {
     ok: 0,
     failed: 0,
     rejected: 0,
+    refused: 0,
     elapsedMs: 0,
   }));
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -87,6 +90,15 @@ export class WorkCounts {
     series.outcomes.count(nowMs, !error);
     series.ofTenant.count(nowMs, !error);
     this.all.count(nowMs, !error);
+  }
+
+  /** Counts a refused call against the objective. It is no failure of the method's code, so the method gets no alert. */
+  countRefusal(labels: WorkLabels): void {
+    const own = this.#metricLabels(labels);
+    // A caller can invent the name, so only a method that has had a turn gets a series.
+    const named = this.totals.has(own) ? own : this.#metricLabels({ ...labels, method: OVERFLOW });
+    this.totals.of(named).refused++;
+    this.all.count(this.#clock.monotonicMs(), false);
   }
 
   /** Returns the work of the last five minutes. */

@@ -10,15 +10,21 @@ import type { NodeWork } from './node-work.ts';
 import type { WorkCounts } from './work-counts.ts';
 
 const OUTCOMES = ['ok', 'failed', 'rejected'] as const;
+const TURN_OUTCOMES = [...OUTCOMES, 'refused'] as const;
 
 export function observeWork({ tenantMeter: meter }: Metrics, work: NodeWork): void {
-  const observeCounts = (counts: WorkCounts, total: MetricName, seconds: MetricName): void => {
+  const observeCounts = (
+    counts: WorkCounts,
+    total: MetricName,
+    seconds: MetricName,
+    outcomes: readonly (typeof TURN_OUTCOMES)[number][] = OUTCOMES,
+  ): void => {
     // Every outcome exists from the start of a series, so that Prometheus sees its first increase.
     observeTenantTotal(meter, total, () =>
       counts.totals
         .entries()
         .flatMap(({ labels, value }) =>
-          OUTCOMES.map((outcome): SeriesValue => [value[outcome], { ...labels, outcome }]),
+          outcomes.map((outcome): SeriesValue => [value[outcome], { ...labels, outcome }]),
         ),
     );
     observeTenantTotal(meter, seconds, () =>
@@ -27,7 +33,12 @@ export function observeWork({ tenantMeter: meter }: Metrics, work: NodeWork): vo
         .map(({ labels, value }): SeriesValue => [value.elapsedMs / 1_000, labels]),
     );
   };
-  observeCounts(work.turns, 'skein_actor_turns_total', 'skein_actor_turn_seconds_total');
+  observeCounts(
+    work.turns,
+    'skein_actor_turns_total',
+    'skein_actor_turn_seconds_total',
+    TURN_OUTCOMES,
+  );
   observeCounts(work.runs, 'skein_workflow_runs_total', 'skein_workflow_run_seconds_total');
   observeCounts(work.attempts, 'skein_tool_attempts_total', 'skein_tool_attempt_seconds_total');
   observeTenantGauge(

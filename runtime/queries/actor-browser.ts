@@ -118,7 +118,7 @@ export interface ActorBrowserParts {
 }
 
 /** The type that stores a kind, and the start of every key there that a viewer may see. */
-interface Place {
+export interface Place {
   readonly type: string;
   readonly prefix: string;
 }
@@ -282,6 +282,20 @@ export class ActorBrowser {
       if (!listed.ok) return listed;
     }
     return success(kinds.value.length);
+  }
+
+  /**
+   * Returns where the viewer's actors of each kind are stored, or of one kind. Fails with ACTOR_TYPE_NOT_FOUND.
+   * @internal
+   */
+  async placesOf(viewer: ActorViewer, only?: string): Promise<Result<ReadonlyMap<string, Place>>> {
+    if (only !== undefined) {
+      const place = await this.#visiblePlaceOf(viewer, only);
+      return place.ok ? success(new Map([[only, place.value]])) : place;
+    }
+    const kinds = await this.#kindsFor(viewer);
+    if (!kinds.ok) return kinds;
+    return success(new Map(kinds.value.map(({ kind }) => [kind, this.#placeOf(viewer, kind)])));
   }
 
   async #visiblePlaceOf(viewer: ActorViewer, kind: string): Promise<Result<Place>> {

@@ -1,6 +1,13 @@
 /** Validates and answers the queries that list or count runs. */
 import Type from 'typebox';
-import { checker, type Failure, failure, preview, type Result } from '../../contracts/index.ts';
+import {
+  checker,
+  type Failure,
+  FILTER_STATES,
+  failure,
+  preview,
+  type Result,
+} from '../../contracts/index.ts';
 import {
   BUCKETS_MAX,
   type ListPosition,
@@ -10,6 +17,7 @@ import {
   type RunSummary,
   type RunTable,
   type RunTotals,
+  refuseBeforeUpgrade,
 } from '../../runs/index.ts';
 
 const RUNS_MAX = 1_000;
@@ -17,6 +25,9 @@ const RUNS_MAX = 1_000;
 const checkOptions = checker(
   Type.Object({
     labels: Type.Optional(Type.Array(Type.String(), { maxItems: 32 })),
+    states: Type.Optional(
+      Type.Array(Type.Enum([...FILTER_STATES, 'interrupted']), { minItems: 1 }),
+    ),
     order: Type.Optional(Type.Enum(['newest', 'oldest', 'slowest'])),
     bucketMs: Type.Optional(Type.Integer({ minimum: 1 })),
     traceId: Type.Optional(Type.String({ pattern: '^[0-9a-f]{32}$' })),
@@ -35,7 +46,7 @@ const withoutNulls = <T extends object>(query: T): T =>
   ) as T;
 
 function refuseOptions(query: RunSelection): Failure | undefined {
-  for (const name of ['sinceMs', 'untilMs'] as const) {
+  for (const name of ['sinceMs', 'untilMs', 'endedSinceMs', 'endedUntilMs'] as const) {
     const atMs: unknown = query[name] ?? 0;
     if (typeof atMs !== 'number' || Number.isNaN(atMs))
       return invalid(name, String(atMs), 'milliseconds since the Unix epoch');
@@ -44,6 +55,14 @@ function refuseOptions(query: RunSelection): Failure | undefined {
   if (checked.ok) return undefined;
   const { pointer, found, expected } = checked.mismatch;
   return failure('ARGUMENT_INVALID', { argument: pointer.slice(1), found, expected });
+}
+
+const NEW_FILTERS = ['states', 'endedSinceMs', 'endedUntilMs'];
+
+/** A node of the previous release ignores these filters, so it would answer with other runs. */
+export function refuseNewFilters(query: object, format: number | undefined): Failure | undefined {
+  const name = NEW_FILTERS.find((each) => Reflect.get(query, each) !== undefined);
+  return name === undefined ? undefined : refuseBeforeUpgrade(name, format);
 }
 
 function isPosition(after: unknown): boolean {

@@ -38,8 +38,11 @@ export async function askStoppedNode(
   const runs = new RunIndex(journal, timers);
   try {
     // A run that the journal lists as running is interrupted, because its node is stopped.
-    const isInterrupted = query.kind === 'runs' && query.state === 'interrupted';
-    const asked = isInterrupted ? { ...query, state: 'running' as const } : query;
+    const asRunning = <State>(state: State) => (state === 'interrupted' ? 'running' : state);
+    const asked =
+      query.kind === 'runs'
+        ? { ...query, state: asRunning(query.state), states: query.states?.map(asRunning) }
+        : query;
     return asStopped(await answerFromJournal(asked, { dataDir, journal, runs }));
   } finally {
     runs.close();

@@ -30,6 +30,7 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
       timeoutMs,
       idempotencyKey,
       callerTrace,
+      context,
     } = call;
     const payload = call.isBodyOmitted ? undefined : call.body;
     const message = {
@@ -40,6 +41,7 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
       tenant,
       timeoutMs,
       ...(callerTrace && { callerTrace }),
+      ...(context && { context }),
     };
     const caller = { kind: 'code', ...(call.version && { version: call.version }) } as const;
     if (idempotencyKey === undefined) return packages.askAs({ from, caller }, message);

@@ -19,7 +19,11 @@ import type {
 } from '../../entry/actor.ts';
 import type { ActorLocator } from './actor-locator.ts';
 
-const CALL_OPTIONS = knownOptions<ActorCallOptions>({ idempotencyKey: true, timeoutMs: true });
+const CALL_OPTIONS = knownOptions<ActorCallOptions>({
+  context: true,
+  idempotencyKey: true,
+  timeoutMs: true,
+});
 const EVENT_OPTIONS = knownOptions<ActorEventOptions>({
   after: true,
   signal: true,

@@ -7,6 +7,8 @@ import {
   type ActorCaller,
   type ActorMessage,
   type ActorName,
+  actorName,
+  adoptState,
   type DurableActorType,
   durableActorType,
   type IsSharedKind,
@@ -14,10 +16,13 @@ import {
   type KindOptions,
   namesOfStored,
   readActorMessage,
+  type StateAdopter,
+  stateAdoption,
   storedName,
   type TurnDependencies,
   type TurnRunner,
   type TurnServices,
+  trustedAdopter,
   trustedTurns,
   turnMsOf,
 } from '../../actors/index.ts';
@@ -34,6 +39,7 @@ import {
   type CorrelationId,
   causedBy,
   failure,
+  invariant,
   type Json,
   knownOptions,
   LIMITS,
@@ -53,6 +59,7 @@ import {
 import { isHeldHere } from '../../contracts/schemas.ts';
 import { type ActorClient, type AnyDurableActor, defineDurableActor } from '../../entry/actor.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
+import { refuseBeforeUpgrade } from '../../runs/index.ts';
 import { manifestOfActor, packageOf, type SkillRegistry } from '../../skills/index.ts';
 import type { TenantLimits } from '../config-files/tenants-file.ts';
 import { asMissingActor, registeredSource } from '../deployments/actor-source.ts';
@@ -128,6 +135,8 @@ export interface NodeActorsParts {
   /** Returns the kinds that a tenant has in the shared type. */
   readonly sharedKindsOf?: (tenant: string) => readonly string[];
   readonly refusalOf?: TenantLimits['refusal'];
+  /** Returns the data format that the cluster writes. */
+  readonly format?: () => number | undefined;
   readonly services?: TurnServices;
   readonly log: Log;
   /**
@@ -267,6 +276,14 @@ export class NodeActors {
       : registeredCodeOf(registeredSource(registry, kind, findLocal(registry, kind)));
   }
 
+  /**
+   * Returns whether a kind has the operator's code, and not that of a tenant's deployment.
+   * @internal
+   */
+  isOperatorsKind(kind: string): boolean {
+    return this.#isOperators(kind) || this.isProgramKind(kind);
+  }
+
   #isOperators(kind: string): boolean {
     return this.#trusted.has(kind) || this.#parts.registry.find(kind).ok;
   }
@@ -304,8 +321,12 @@ export class NodeActors {
     const { kind: name, methods, passivateAfterIdleMs } = definition;
     const access = readAccess('durable', expose, Object.keys(methods));
     if (!access.ok) return access;
-    const run = trustedTurns(definition, packageOf(manifest.value, ''), this.#world);
-    const kind = this.#define(name, run, { ...placement, passivateAfterIdleMs });
+    const skill = packageOf(manifest.value, '');
+    const kind = this.#define(name, trustedTurns(definition, skill, this.#world), {
+      ...placement,
+      passivateAfterIdleMs,
+      adoptState: stateAdoption(name, trustedAdopter(definition, skill)),
+    });
     const { virtual } = this.#parts;
     return this.#serialised(async () => {
       if (this.#trusted.has(name)) return failure('NAME_TAKEN', { actor: name });
@@ -364,6 +385,8 @@ export class NodeActors {
     // Work that began before a suspension may finish.
     const suspended = isStep || from ? undefined : this.#parts.refusalOf?.(tenant);
     if (suspended) return suspended;
+    const early = read.value.context && refuseBeforeUpgrade('context', this.#parts.format?.());
+    if (early) return early;
     const startMs = system.clock.monotonicMs();
     const api = isApi ? { method: type } : undefined;
     const actor = await this.locate(
@@ -402,6 +425,7 @@ export class NodeActors {
       const peer = `the node of actor ${kind}/${key}`;
       return failure('PEER_LOST', { peer, reason: error.message });
     }
+    if (error.code === 'ACTOR_PAUSED') return failure(error.code, { actor: actorName(kind, key) });
     return this.#explain(kind, error);
   }
 
@@ -491,8 +515,23 @@ export class NodeActors {
       const current = this.#find(skill);
       return current.ok ? turnMsOf(current.value) : DEPLOYED_TURN_MS;
     };
-    const options = { pipelined: true, turnMs, passivateAfterIdleMs };
-    const kind = this.#define(skill, run, options);
+    const adopt: StateAdopter = async ({ skill: kind, tenant, key }, data) => {
+      const registered = this.#find(skill);
+      const { preferred } =
+        registered.ok || !deployments
+          ? registeredSource(registry, skill, registered)
+          : await deployments.actorSource(tenant, kind, key);
+      if (!preferred.ok) return asMissingActor(preferred);
+      const code = preferred.value.packages.get(kind);
+      invariant(code, 'the serving version has the actor');
+      return adoptState({ tenant, skill: code }, key, data, this.#world);
+    };
+    const kind = this.#define(skill, run, {
+      pipelined: true,
+      turnMs,
+      passivateAfterIdleMs,
+      adoptState: stateAdoption(skill, adopt),
+    });
     return this.#register(kind, PACKAGE_ACCESS);
   }
 
@@ -534,13 +573,14 @@ export class NodeActors {
 }
 
 const envelopeOf = (
-  { type, payload, idempotencyKey, callerTrace }: Omit<ActorMessage, 'skill' | 'key'>,
+  { type, payload, idempotencyKey, callerTrace, context }: Omit<ActorMessage, 'skill' | 'key'>,
   { from, caller }: Asker,
 ): object => ({
   type,
   ...(payload !== undefined && { payload }),
   ...(idempotencyKey !== undefined && { idempotencyKey }),
   ...(callerTrace && { callerTrace: outgoingHeaders(callerTrace) }),
+  ...(context && { context }),
   ...(from && { from }),
   ...(caller && { caller }),
 });

@@ -38,6 +38,11 @@ export class TenantActor<State, Handlers extends VirtualHandlers<State>> {
     this.#parts = parts;
   }
 
+  /** Whether this node has found the type to be in use. */
+  get isHosted(): boolean {
+    return this.#hosting !== undefined;
+  }
+
   /** Hosts the type if any node has used it, so that its reminders fire. Returns whether it is in use. */
   async hostIfUsed(): Promise<boolean> {
     if (!this.#hosting && !(await this.#isMarked())) return false;

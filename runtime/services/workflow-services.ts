@@ -45,6 +45,7 @@ export function openWorkflows(
   return {
     sandbox: ports.workflowSandbox ?? new WorkflowLanes(system, pool, lanes),
     tools,
+    toolConcurrency: options.toolConcurrency,
     values: opened.values,
     // A temporary node serves one command, which must not wait for a deploy.
     deployedTools:

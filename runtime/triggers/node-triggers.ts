@@ -19,7 +19,8 @@ import {
   TraceHeadersSchema,
   WebhookDefinitionSchema,
 } from '../../contracts/schemas.ts';
-import { TenantEvents, type TenantEventsParts } from './tenant-events.ts';
+import { FailureEvents, type FailureEventsParts } from './failure-events.ts';
+import { TenantEvents } from './tenant-events.ts';
 import { TenantSchedules, type TenantSchedulesParts } from './tenant-schedules.ts';
 import { TenantWebhooks, type TenantWebhooksParts } from './tenant-webhooks.ts';
 import { WebhookDeliveries } from './webhook-deliveries.ts';
@@ -65,12 +66,13 @@ export const TriggerRequestSchema = Type.Union([
 export type TriggerRequest = Static<typeof TriggerRequestSchema>;
 
 export interface NodeTriggersParts
-  extends TenantEventsParts,
+  extends FailureEventsParts,
     TenantSchedulesParts,
     TenantWebhooksParts {}
 
 export class NodeTriggers {
   readonly events: TenantEvents;
+  readonly failures: FailureEvents;
   readonly schedules: TenantSchedules;
   readonly #parts: NodeTriggersParts;
   readonly #webhooks: TenantWebhooks;
@@ -79,6 +81,7 @@ export class NodeTriggers {
   constructor(parts: NodeTriggersParts) {
     this.#parts = parts;
     this.events = new TenantEvents(parts);
+    this.failures = new FailureEvents(parts, this.events);
     this.schedules = new TenantSchedules(parts);
     this.#webhooks = new TenantWebhooks(parts);
     this.#deliveries = new WebhookDeliveries({
@@ -93,6 +96,7 @@ export class NodeTriggers {
   resume(): Promise<Result<void>> {
     return resultOf(async () => {
       await this.events.actor.hostIfUsed();
+      await this.failures.actor.hostIfUsed();
       await this.schedules.actor.hostIfUsed();
       await this.#webhooks.shareSecrets();
     });

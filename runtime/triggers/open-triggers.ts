@@ -3,6 +3,7 @@ import { DEFAULT_TENANT, LIMITS, valueIn } from '../../contracts/index.ts';
 import { findByName } from '../../runs/index.ts';
 import type { NodeVirtual } from '../cluster/node-virtual.ts';
 import type { NodeConfig } from '../cluster-config/node-config.ts';
+import { hasStoredSubscriber } from '../deployments/failure-subscriptions.ts';
 import type { NodeDeployments } from '../deployments/node-deployments.ts';
 import type { NodeBase, NodeServices } from '../services/node-services.ts';
 import type { TenantStorage } from '../storage/tenant-storage.ts';
@@ -18,7 +19,11 @@ interface OtherParts extends Pick<NodeTriggersParts, 'cipher'> {
   readonly virtual: NodeVirtual | undefined;
 }
 
-export function openTriggers(parts: OtherParts, node: NodeTriggersParts['node']): NodeTriggers {
+export function openTriggers(
+  parts: OtherParts,
+  node: NodeTriggersParts['node'],
+  searchRuns: NodeTriggersParts['searchRuns'],
+): NodeTriggers {
   const { ports, opened } = parts.base;
   const { tenants } = parts.services.effects;
   const { lookup, events } = parts.deployments;
@@ -36,6 +41,9 @@ export function openTriggers(parts: OtherParts, node: NodeTriggersParts['node'])
     limitsOf: (tenant) => tenants.ceilingOf(tenant),
     schedulesMax: (tenant) => valueIn(tenants.of(tenant)).schedules ?? LIMITS.tenantSchedules,
     subscribersOf: (tenant, name, id) => events.subscribers(tenant, name, id),
+    isSubscribed: (tenant) => hasStoredSubscriber(lookup, tenant),
+    searchRuns,
+    onDelayed: (reason) => opened.log.warn('the event of a failed run is delayed', { reason }),
     routeEvent: (tenant, delivery) => events.route(tenant, delivery),
     find: (tenant, name) =>
       findByName(name, {

@@ -2,7 +2,9 @@
 import {
   checkedJson,
   errorOf,
+  type Failure,
   failure,
+  isFailureEvent,
   LIMITS,
   type PublishedEvent,
   type Result,
@@ -47,6 +49,12 @@ const LISTED_AT_ONCE = 500;
 const POLL_MS = 25;
 const NOT_UPGRADED = `a body of more than ${LIMITS.eventPayloadBytes} bytes needs every node to be upgraded`;
 
+function refuseFailureEvent({ name }: NewEvent): Failure | undefined {
+  if (!isFailureEvent(name)) return undefined;
+  const expected = 'another name, because only Skein publishes this event';
+  return failure('ARGUMENT_INVALID', { argument: 'name', found: name, expected });
+}
+
 export class TenantEvents {
   readonly actor: TenantActorOf<ReturnType<typeof eventsActor>>;
   readonly #parts: TenantEventsParts;
@@ -61,9 +69,11 @@ export class TenantEvents {
     given: NewEvent,
     callerTrace?: TraceHeaders,
   ): Promise<PublishedEvent> {
-    valueIn(refuseLabels(given.labels) ?? checkedJson(given, 'event'));
+    valueIn(refuseFailureEvent(given) ?? refuseLabels(given.labels) ?? checkedJson(given, 'event'));
     if (given.startBy !== undefined)
       valueIn(refuseBeforeUpgrade('startBy', this.#parts.format?.()) ?? readStartBy(given.startBy));
+    const early = given.context && refuseBeforeUpgrade('context', this.#parts.format?.());
+    if (early) valueIn(early);
     const bytes = Buffer.byteLength(JSON.stringify(given.payload ?? null));
     if (bytes > LIMITS.eventPayloadBytes) {
       const expected = `at most ${LIMITS.eventPayloadBytes} bytes`;
@@ -71,10 +81,12 @@ export class TenantEvents {
         failure('ARGUMENT_INVALID', { argument: 'payload', found: `${bytes} bytes`, expected }),
       );
     }
-    const { event, workflows } = await this.#withSubscribers(tenant, {
-      ...given,
-      ...(callerTrace && { callerTrace }),
-    });
+    return this.publishChecked(tenant, { ...given, ...(callerTrace && { callerTrace }) });
+  }
+
+  /** Publishes an event that has passed the checks of `publish`, or that Skein has created. */
+  async publishChecked(tenant: TenantId, given: AcceptedEvent): Promise<PublishedEvent> {
+    const { event, workflows } = await this.#withSubscribers(tenant, given);
     const accept = () => this.actor.ask(tenant, 'accept', { event, workflows });
     let accepted = await accept();
     // The caller of a repeat expects the runs to exist, as the first caller does.
@@ -95,7 +107,7 @@ export class TenantEvents {
     repeat: RepeatRule | undefined,
   ): Promise<string> {
     const { event, workflows } = await this.#withSubscribers(tenant, given);
-    valueIn(checkedJson(event, 'event'));
+    valueIn(refuseFailureEvent(event) ?? checkedJson(event, 'event'));
     const { payload, ...head } = event;
     const json = JSON.stringify(payload ?? null);
     const isLarge = Buffer.byteLength(json) > LIMITS.eventPayloadBytes;

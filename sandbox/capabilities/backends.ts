@@ -1,5 +1,6 @@
 /** The interfaces through which capabilities reach the rest of the node. */
 import type {
+  CallerContext,
   Clock,
   CorrelationId,
   Json,
@@ -34,6 +35,8 @@ export interface ActorCall {
   readonly idempotencyKey?: string;
   /** @internal The span that makes the call. */
   readonly callerTrace?: TraceHeaders;
+  /** The context of the work that makes the call. */
+  readonly context?: CallerContext;
 }
 
 /** Delivers messages from skills to virtual actors. */

@@ -11,6 +11,7 @@ import {
   type Result,
   type TenantId,
   type TraceHeaders,
+  withoutHops,
 } from '../../contracts/index.ts';
 import { printable } from '../printable.ts';
 import type { Effects, HostEffects } from './backends.ts';
@@ -133,5 +134,5 @@ export const tracingOfCall = (
   callerTrace: TraceHeaders | undefined,
 ): Pick<CapabilityCall, 'traceHeaders' | 'callerTrace'> => ({
   callerTrace,
-  traceHeaders: callerTrace && outgoingHeaders(callerTrace),
+  traceHeaders: callerTrace && withoutHops(outgoingHeaders(callerTrace)),
 });

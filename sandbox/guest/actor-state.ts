@@ -91,13 +91,15 @@ const shapeOf = async (actor, isOneFile, key) => {
   };
 };
 
-/* Answers a cause that calls no handler: the reply is the actor's shape, or the state is converted. */
+/* Answers a cause that calls no handler: the reply is the actor's shape, or the state is converted or adopted. */
 const inspect = async (actor, isOneFile, input) => {
   const { cause, key, stateVersion } = input;
   /* The schemas of a package do not apply to a turn that has stopped. */
   const nothing = stoppedBy({});
   if (cause.kind === 'describe') return { ...nothing, reply: await shapeOf(actor, isOneFile, key) };
   let state = input.state;
+  /* This output has not stopped, so the schema of the state applies to it. */
+  if (cause.kind === 'adopt') return { reply: null, state, reminders: [], passivate: false, erase: false, stateVersion: stateVersionOf(actor), fields: (await shapeOf(actor, isOneFile, key)).fields };
   const before = fieldsIn(state);
   if (cause.to > (stateVersion ?? 1)) {
     state = await stateOf(actor, input, stateVersionOf(actor));

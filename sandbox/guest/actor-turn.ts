@@ -100,7 +100,7 @@ const warnIfGranted = ({ log }, message, fields) => {
 
 const execute = async (actor, schemas, input, ctx, reader) => {
   const { key, cause } = input;
-  if (cause.kind === 'describe' || cause.kind === 'convert') return inspect(actor, schemas !== undefined, input);
+  if (cause.kind === 'describe' || cause.kind === 'convert' || cause.kind === 'adopt') return inspect(actor, schemas !== undefined, input);
   const reminderOf = (name) => own(actor.reminders, name) ?? (schemas && own(actor.reminders, String(name).split('.')[0]));
   if (cause.kind === 'reminder' && !cause.isOptional && typeof reminderOf(cause.name) !== 'function') return stoppedBy({ hasNoHandler: true });
   const stateVersion = stateVersionOf(actor);

@@ -19,7 +19,7 @@ export function namesIn({ definitions }: DeployedCode): DefinedNames {
 
 /** Returns the packages of a version. */
 export function packagesOf(
-  id: Pick<PackageDeployment, 'name' | 'version' | 'access'>,
+  id: Pick<PackageDeployment, 'name' | 'version' | 'access' | 'isLocked'>,
   code: DeployedCode,
 ): DeployedPackages {
   const deployment = { ...id, workflows: namesIn(code).workflows, grants: grantsOf(code) };

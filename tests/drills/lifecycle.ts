@@ -19,9 +19,11 @@ await sweep({
   bugs: PLANTED_BUGS,
   generate: generateScenario,
   prepare: async () => execute.bind(undefined, await buildReleases()),
-  countsOf: ({ reports, calls, downtimes }: History) => ({
+  countsOf: ({ reports, calls, repairs, events, downtimes }: History) => ({
     runs: reports.size,
     calls: calls.length,
+    'actor repairs': repairs.length,
+    'failure events': events.length,
     downtimes: downtimes.length,
   }),
 });

@@ -156,7 +156,8 @@ withNats.describe('a cluster of separate data directories', { timeout: 240_000 }
   });
 
   it("refuses a role that is too low, and every request for the node's files", async () => {
-    for (const refused of [remote('runner', 'status'), remote('operator', 'runs')])
+    const ofOtherTenant = remote('operator', 'runs', '--tenant', 'acme');
+    for (const refused of [remote('runner', 'status'), ofOtherTenant])
       expect((await refused).stderr).toContain('ROLE_MISSING');
     const codeOf = async (method: string, path: string, body?: object) =>
       (await (await api('/v1/control', 'admin', { method, path, body })).json()).code;

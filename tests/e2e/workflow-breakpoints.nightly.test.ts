@@ -8,6 +8,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { projectOf } from '../support/built-project.ts';
 import { skein, startSkein } from '../support/skein-command.ts';
 import { ROOT } from '../support/sources.ts';
+import { startPlatform } from '../support/tenants.ts';
 import { until } from '../support/until.ts';
 
 const ORDER = `import { workflow } from 'skein/workflow';
@@ -103,4 +104,19 @@ it.each([
   const [run = ''] = /run-[0-9a-f]{16}/.exec(stdout) ?? [];
   const replay = startSkein(['replay', run, '--with', file, '--inspect'], data);
   expect(await stopsOf(replay, root, 2)).toEqual(expected);
+});
+
+it("stops in the replay of a remote run, with only a customer's key", async () => {
+  const platform = await startPlatform();
+  onTestFinished(platform.close);
+  const acme = await platform.create('acme', {}, { 'order.ts': ORDER });
+  const run = await acme.start('order', 30);
+  await expect(run.result()).rejects.toThrow('too much');
+  const { root } = projectOf({
+    ...FILES,
+    key: (await acme.createKey('ada', { role: 'reader' })).key,
+  });
+  const remote = ['--url', platform.app.url, '--key-file', join(root, 'key')];
+  const args = ['replay', run.id, '--with', join(root, 'my shop/order.ts'), '--inspect', ...remote];
+  expect(await stopsOf(startSkein(args, join(root, 'data')), root, 2)).toEqual(['5: 60', '6: 60']);
 });

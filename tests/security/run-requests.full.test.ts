@@ -170,6 +170,7 @@ withNats.describe('a request of another member', () => {
       { step: 'constructor', run: { runId: suspended, correlationId: 'a' } },
     ],
     purge: () => [{}, 'not-a-run'],
+    leadJobs: () => [{}, 'not-a-run'],
     storedBytes: () => [{ key: suspended, tenant: {} }],
     replicas: () => [[{ id: 'a', connection: 1, state: 'ready', load: 0, offer: { tools: null } }]],
     toolCall: () => [

@@ -2,6 +2,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type ExecutionOptions, execute } from '../drills/lifecycle/execution.ts';
 import { explain } from '../drills/lifecycle/explain.ts';
+import { type StartNode, startNode } from '../drills/lifecycle/fleet.ts';
 import { generateScenario } from '../drills/lifecycle/generate.ts';
 import { PLANTED_BUGS } from '../drills/lifecycle/planted-bugs.ts';
 import { buildReleases, type Releases } from '../drills/lifecycle/releases.ts';
@@ -91,9 +92,91 @@ describe('the run lifecycle', () => {
   });
 });
 
+describe.for([1, 3])('when each of %i nodes is killed', (members) => {
+  const wait = (ms: number) => ({ kind: 'wait', ms });
+  const kills = Array.from({ length: members }, (_, node) => [
+    { kind: 'crash', node, ms: 2_000 },
+    wait(20_000),
+  ]).flat();
+  const starting = (step: Step) => ({
+    kind: 'start',
+    workflow: 'plain',
+    tenant: 'acme',
+    jobs: [{ id: 'j1', key: 'a', rounds: [[step]] }],
+  });
+  const keep = { succeededMs: 86_400_000, failedMs: 86_400_000 };
+  const base = { seed: 1, members, hasInvoice: true, hasTills: true, keep };
+
+  it("a paused actor keeps its new state, and a workflow's call, a message and a reminder wait for it", async () => {
+    const operations = [
+      { kind: 'remind', key: 'a', work: [{ id: 'reminder' }], ms: 3_000 },
+      { kind: 'pause actor', key: 'a' },
+      { kind: 'replace state', key: 'a' },
+      { kind: 'send', key: 'a', work: [{ id: 'message' }] },
+      starting({ kind: 'book' }),
+      wait(5_000),
+      ...kills,
+    ];
+    const { history, violations } = await execute(releases, { ...base, operations });
+    expect(violations).toEqual([]);
+    expect(history.turns.map(({ work }) => work).sort()).toEqual(['j1/0.0', 'message', 'reminder']);
+    for (const { atMs, epoch } of history.turns)
+      expect([atMs > history.healedAtMs, epoch]).toEqual([true, 2]);
+    expect(history.latest('j1').run.state).toBe('succeeded');
+    expect(history.failures).toEqual([]);
+  });
+
+  it('a node that has just restarted publishes a failure before the run is retried', async () => {
+    const operations = [
+      { kind: 'outage' },
+      ...kills.slice(0, -1),
+      wait(3_000),
+      starting({ kind: 'call', tool: 'charge', ms: 0 }),
+      { kind: 'recover and retry', afterMs: 500 },
+    ];
+    const { history } = await execute(releases, { ...base, hasSubscribers: true, operations });
+    expect(history.latest('j1').run.state).toBe('succeeded');
+    expect(history.events.filter(({ workflow }) => workflow === 'plain')).toHaveLength(2);
+  });
+
+  it('the failure events that they had not yet published arrive once', async () => {
+    let starts = 0;
+    const start: StartNode = async (options, ports) => {
+      const isFirstIncarnation = ++starts <= members;
+      const node = await startNode(options, ports);
+      if (isFirstIncarnation) node.triggers.events.publishChecked = () => new Promise(() => {});
+      return node;
+    };
+    const operations = [
+      { kind: 'outage' },
+      starting({ kind: 'call', tool: 'charge', ms: 0 }),
+      { kind: 'remind', key: 'a', work: [{ id: 'w1', isPoison: true }], ms: 0 },
+      wait(20_000),
+      // Only the stored event can arrive, because the reminder does not fail again.
+      { kind: 'discard work', key: 'a', at: 0 },
+      ...kills,
+    ];
+    const scenario = { ...base, hasSubscribers: true, operations };
+    const { history, violations } = await execute(releases, scenario, { start });
+    expect(violations).toEqual([]);
+    const events = history.events.filter(({ causedByHandler }) => !causedByHandler);
+    expect(events.map(({ name }) => name).sort()).toEqual([
+      'skein/actor.failing',
+      'skein/any-tenant/actor.failing',
+      'skein/any-tenant/run.failed',
+      'skein/run.failed',
+    ]);
+  });
+});
+
 describe('the lifecycle model', () => {
   it('repeats a scenario exactly', async () => {
-    const scenario = { ...PLANTED_BUGS.upgradesUseDeployedCode.scenario, members: 3 };
+    const scenario = {
+      ...PLANTED_BUGS.upgradesUseDeployedCode.scenario,
+      members: 3,
+      hasTills: true,
+      hasSubscribers: true,
+    };
     const traces: string[][] = [[], []];
     for (const lines of traces)
       await execute(releases, scenario, { print: (line) => lines.push(line) });

@@ -52,7 +52,7 @@ export const stateOf = (pid: number | undefined): string => {
     return 'gone';
   }
 };
-const hostsOf = (pid: number | undefined): readonly string[] =>
+export const hostsOf = (pid: number | undefined): readonly string[] =>
   readdirSync(`/proc/${pid}/task`).flatMap((thread) =>
     readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8').split(' ').filter(Boolean),
   );

@@ -87,11 +87,17 @@ const metricsIn = (body: Buffer): readonly string[] =>
     .flatMap((scope) => all(scope, 2))
     .map((metric) => textOf(metric, 1));
 
-const logsIn = (body: Buffer): readonly (readonly [body: string, traceId: string])[] =>
+const logsIn = (
+  body: Buffer,
+): readonly (readonly [body: string, traceId: string, attributes: Map<string, string>])[] =>
   all(fieldsIn(body), 1)
     .flatMap((ofResource) => all(ofResource, 2))
     .flatMap((scope) => all(scope, 2))
-    .map((record) => [textOf(all(record, 5)[0], 1), bytesOf(record, 9).toString('hex')]);
+    .map((record) => [
+      textOf(all(record, 5)[0], 1),
+      bytesOf(record, 9).toString('hex'),
+      attributesOf(record, 6),
+    ]);
 
 export interface OtlpReceiver {
   readonly url: string;
@@ -101,6 +107,8 @@ export interface OtlpReceiver {
   readonly logs: string[];
   /** The trace ID of the last log record with each body. */
   readonly traceIdsOfLogs: Map<string, string>;
+  /** The string attributes of that record. */
+  readonly attributesOfLogs: Map<string, Map<string, string>>;
   /** The response status, initially 200. With any other status the data is discarded. */
   status: number;
   /** Further headers of every response. */
@@ -124,9 +132,10 @@ export async function startOtlpReceiver(): Promise<OtlpReceiver> {
         if (request.url === '/v1/traces') receiver.spans.push(...spansIn(body));
         if (request.url === '/v1/metrics')
           for (const name of metricsIn(body)) receiver.metrics.add(name);
-        for (const [line, traceId] of request.url === '/v1/logs' ? logsIn(body) : []) {
+        for (const [line, traceId, attributes] of request.url === '/v1/logs' ? logsIn(body) : []) {
           receiver.logs.push(line);
           receiver.traceIdsOfLogs.set(line, traceId);
+          receiver.attributesOfLogs.set(line, attributes);
         }
       }
       response.writeHead(receiver.status, {
@@ -143,6 +152,7 @@ export async function startOtlpReceiver(): Promise<OtlpReceiver> {
     metrics: new Set(),
     logs: [],
     traceIdsOfLogs: new Map(),
+    attributesOfLogs: new Map(),
     status: 200,
     headers: {},
     responses: new Map(),

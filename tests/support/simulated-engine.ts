@@ -73,6 +73,7 @@ function patientTime() {
 export function simulatedEngine({
   skills = {},
   tools = {},
+  toolConcurrency = undefined,
   packages = {},
   tenants = {},
   actors = [],
@@ -181,6 +182,7 @@ export function simulatedEngine({
       sandbox: { open },
       deliveries: () => control,
       tools: new ToolRegistry(new Map(toolSet)),
+      toolConcurrency,
       calls: new LocalCalls({
         system,
         policy: 'grants',

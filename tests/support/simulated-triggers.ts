@@ -16,7 +16,7 @@ import {
 } from '../../contracts/index.ts';
 import { ActorSystem } from '../../kernel/index.ts';
 import { duplicateRunId } from '../../runs/engine/run-request.ts';
-import type { ExecuteRequest } from '../../runs/index.ts';
+import type { ExecuteRequest, RunSummary } from '../../runs/index.ts';
 import { SecretCipher } from '../../runtime/cluster-config/secret-cipher.ts';
 import { NodeTriggers, type TriggerRequest } from '../../runtime/triggers/node-triggers.ts';
 import { memoryKeyValue, memoryState } from '../../store/index.ts';
@@ -32,6 +32,10 @@ export class SimulatedTriggers {
   readonly values;
   readonly runs = new Map<string, StartedRun>();
   subscribers = ['mail', 'sync'];
+  event = 'paid';
+  /** The runs that a search finds, oldest first. */
+  readonly failed: RunSummary[] = [];
+  searches = 0;
   attempts = 0;
   startMs = 1;
   /** How long each request waits before the node looks at it. */
@@ -78,8 +82,17 @@ export class SimulatedTriggers {
       find: async () => success(undefined),
       subscribersOf: async (_, name) =>
         success(
-          name === 'paid' ? this.subscribers.toSorted().map((workflow) => ({ workflow })) : [],
+          name === this.event ? this.subscribers.toSorted().map((workflow) => ({ workflow })) : [],
         ),
+      isSubscribed: async () => this.subscribers.length > 0,
+      onDelayed: () => undefined,
+      searchRuns: async ({ endedSinceMs, endedUntilMs, after, limit }) => {
+        this.searches++;
+        const found = this.failed
+          .filter(({ changedAtMs }) => changedAtMs >= endedSinceMs && changedAtMs < endedUntilMs)
+          .filter(({ runId }) => !after || runId > after.runId);
+        return success(found.slice(0, limit));
+      },
       node: {
         execute: (request, onEvent) =>
           this.#execute(request, () => onEvent({ type: 'run.started' } as never)),
@@ -110,6 +123,22 @@ export class SimulatedTriggers {
   storeSchedule(id: string, definition: object): Promise<unknown> {
     const request = { id, definition, limit: this.schedulesMax } as never;
     return this.#settled(this.#triggers.schedules.actor.ask('acme', 'set', request));
+  }
+
+  /** Deploys a version that subscribes to `event`. */
+  subscribe(): Promise<void> {
+    const code = { definitions: [{ manifest: { workflow: { on: [this.event] } } }] } as never;
+    return this.#settled(this.#triggers.failures.subscribe('acme', code));
+  }
+
+  /** Records a failed run. With `isReported` false, its node crashes before it can publish the event. */
+  fail(runId: string, { isReported = true, elapsedMs = 1.5, labels = {} } = {}): void {
+    const started = { runId, tenant: 'acme', plan: 'order', correlationId: runId };
+    const ended = { code: 'SKILL_THREW', elapsedMs, changedAtMs: this.time.clock.wallMs() };
+    const indexed = Object.entries(labels).map((label) => label.join('='));
+    this.failed.push({ ...started, ...ended, labels: indexed } as never);
+    const outcome = { ok: false, error: { code: ended.code }, elapsedMs };
+    if (isReported) this.#triggers.failures.runFailed({ started, labels, outcome } as never);
   }
 
   storedBytes(): Promise<number> {

@@ -27,10 +27,10 @@ export async function startCrm() {
   return { host: `127.0.0.1:${server.address().port}`, requests, bodies, close };
 }
 
-export async function startPlatform({ tools, node = {} } = {}) {
+export async function startPlatform({ tools, onError, node = {} } = {}) {
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-tenants-'));
   const open = () =>
-    connect({ dataDir, tools, node: { threads: 1, log: { level: 'error' }, ...node } });
+    connect({ dataDir, tools, onError, node: { threads: 1, log: { level: 'error' }, ...node } });
   const platform = {
     dataDir,
     app: await open(),

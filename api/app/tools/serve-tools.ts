@@ -19,6 +19,7 @@ import { describeFunction } from '../../../runs/code/describe-function.ts';
 import type { Connection } from '../../client/connection.ts';
 import { invalidArgument, SkeinHttpError } from '../../client/http-error.ts';
 import { backoffMs } from '../../client/waiting.ts';
+import { type AroundTool, withHook } from './around-tool.ts';
 import { executeTool, toolError } from './execute-tool.ts';
 import { Replica } from './replica.ts';
 import type { LinkPorts, Refusal } from './replica-link.ts';
@@ -52,9 +53,9 @@ const TIMERS: LinkPorts['timers'] = {
 };
 
 /** Throws ARGUMENT_INVALID. */
-export function toolSetOf(tools: Tools | undefined): ToolSet {
+export function toolSetOf(tools: Tools | undefined, around?: AroundTool): ToolSet {
   const checked = checkTools(tools);
-  if ('tools' in checked) return checked.tools;
+  if ('tools' in checked) return withHook(checked.tools, around);
   throw invalidArgument(`tools${checked.pointer ?? ''}`, checked.found, checked.expected);
 }
 

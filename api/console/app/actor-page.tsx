@@ -1,11 +1,12 @@
 /** One actor's state, mailbox, reminders, recent turns and failures. */
 import { useState } from 'preact/hooks';
 import type { ActorDetailView, SkeinClient } from 'skein/client';
+import { PauseButton, type RepairProps, StateEditor, WorkButtons } from './actor-repairs.tsx';
 import { actorsLink } from './actors-page.tsx';
 import { StaleNotice } from './components.tsx';
 import { FailedTurns } from './failed-turns.tsx';
 import { RecentTurns } from './recent-turns.tsx';
-import { countOf, json, span, useQuery } from './session.ts';
+import { ago, countOf, json, span, useQuery } from './session.ts';
 import { LAST_DAY } from './time-range.ts';
 
 const EVERY_MS = 2_000;
@@ -23,19 +24,26 @@ function Due({ at }: { at: string }) {
 const Payload = ({ value }: { value: unknown }) =>
   value === null ? null : <pre>{json(value)}</pre>;
 
-function Reminders({ reminders }: Pick<ActorDetailView, 'reminders'>) {
+function Reminders(props: RepairProps) {
+  const { reminders } = props.actor;
   return (
     <section class="card" aria-label="reminders">
       <h2>Reminders</h2>
       {reminders.length === 0 && <p class="dim">No reminders are pending.</p>}
       <ul class="plain lines">
-        {reminders.map(({ name, dueAt, everyMs, failures, reason, payload }) => (
+        {reminders.map(({ name, dueAt, everyMs, failures, reason, retryAt, payload }) => (
           <li key={name}>
             <strong>{name}</strong> due <Due at={dueAt} />
             {everyMs !== null && `, every ${span(everyMs)}`}{' '}
             {failures > 0 && <span class="error">{countOf(failures, 'failure')}</span>}
+            {retryAt && (
+              <>
+                , retry <Due at={retryAt} />
+              </>
+            )}
             {reason && <div class="error">{reason}</div>}
             <Payload value={payload} />
+            {props.mayAct && failures > 0 && <WorkButtons {...props} id={{ reminder: name }} />}
           </li>
         ))}
       </ul>
@@ -43,17 +51,19 @@ function Reminders({ reminders }: Pick<ActorDetailView, 'reminders'>) {
   );
 }
 
-function FailedMessages({ failedMessages }: Pick<ActorDetailView, 'failedMessages'>) {
+function FailedMessages(props: RepairProps) {
+  const { failedMessages } = props.actor;
   if (failedMessages.length === 0) return null;
   return (
     <section class="card problem" aria-label="failed messages">
       <h2>Failed durable messages</h2>
       <ul class="plain lines">
-        {failedMessages.map(({ type, payload, failures, retryAt, reason }, at) => (
-          <li key={at}>
+        {failedMessages.map(({ id, type, payload, failures, retryAt, reason }, at) => (
+          <li key={id ?? at}>
             <strong>{type}</strong> {countOf(failures, 'failure')}, retry <Due at={retryAt} />
             <div class="error">{reason}</div>
             <Payload value={payload} />
+            {props.mayAct && id && <WorkButtons {...props} id={{ message: id }} />}
           </li>
         ))}
       </ul>
@@ -78,8 +88,13 @@ function Mailbox({ queued, mailbox = [] }: Pick<ActorDetailView, 'queued' | 'mai
   );
 }
 
-export function ActorPage(props: { client: SkeinClient; kind: string; actorKey: string }) {
-  const { client, kind, actorKey } = props;
+export function ActorPage(props: {
+  client: SkeinClient;
+  kind: string;
+  actorKey: string;
+  mayAct: boolean;
+}) {
+  const { client, kind, actorKey, mayAct } = props;
   const [isFollowing, setFollowing] = useState(false);
   const query = useQuery(
     () => client.inspectActor(kind, actorKey),
@@ -88,6 +103,7 @@ export function ActorPage(props: { client: SkeinClient; kind: string; actorKey: 
   );
   const actor = query.value;
   if (!actor) return <StaleNotice seen={query} />;
+  const repair = { client, kind, actor, mayAct };
   return (
     <>
       <StaleNotice seen={query} />
@@ -98,7 +114,18 @@ export function ActorPage(props: { client: SkeinClient; kind: string; actorKey: 
         </h2>
         <dl class="facts">
           <dt>Status</dt>
-          <dd>{actor.isActive ? 'active' : 'inactive'}</dd>
+          <dd>
+            {actor.paused ? (
+              <>
+                <span class="state paused">paused</span> by {actor.paused.by},{' '}
+                {ago(actor.paused.at)}
+              </>
+            ) : actor.isActive ? (
+              'active'
+            ) : (
+              'inactive'
+            )}
+          </dd>
           <dt>Node</dt>
           <dd>{actor.node}</dd>
           <dt>Queued messages</dt>
@@ -108,8 +135,9 @@ export function ActorPage(props: { client: SkeinClient; kind: string; actorKey: 
           <dt>Latest event</dt>
           <dd>{actor.lastEvent || 'none'}</dd>
         </dl>
+        {mayAct && <PauseButton {...repair} />}
       </section>
-      <FailedMessages failedMessages={actor.failedMessages} />
+      <FailedMessages {...repair} />
       <FailedTurns client={client} range={LAST_DAY} kind={kind} actorKey={actorKey} />
       <RecentTurns
         recent={actor.recentTurns ?? []}
@@ -121,8 +149,9 @@ export function ActorPage(props: { client: SkeinClient; kind: string; actorKey: 
         <h2>State{actor.stateVersion !== null && `, version ${actor.stateVersion}`}</h2>
         {actor.state === null && <p class="dim">This actor has stored no state.</p>}
         <Payload value={actor.state} />
+        {mayAct && <StateEditor {...repair} />}
       </section>
-      <Reminders reminders={actor.reminders} />
+      <Reminders {...repair} />
       {actor.isTruncated && (
         <p class="dim">Only the first 1,000 reminders and failed messages are listed.</p>
       )}

@@ -1,211 +1,161 @@
-/** Retries or cancels the selected runs, and reports each run for which that failed. */
+/** Starts a job on the selected runs, or on all runs of the filter, after a confirmation. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { ListedRunView, SkeinClient } from 'skein/client';
+import type { FilterState, JobAction, JobRequest, RunSearch, SkeinClient } from 'skein/client';
+import { JOB_ACTIONS, JOB_RATE, STATES_OF_ACTION } from '../../../contracts/runs/run-jobs.ts';
+import { Problem } from './components.tsx';
 import { runCount, whole } from './format.ts';
-import type { Selection } from './run-table.tsx';
-import { FINISHED, focused, messageOf, NO_RESPONSE, useAction } from './session.ts';
+import { ACTIONS } from './job-actions.ts';
+import { jsonOf, useAction } from './session.ts';
 
-const CONCURRENCY = 4;
+/** The runs that the user has chosen. */
+export interface Chosen {
+  /** It has no states, because each action has its own. */
+  readonly filter: RunSearch;
+  readonly counts: Readonly<Partial<Record<FilterState, number>>>;
+  /** Whether the user has asked for cancelled runs, which are otherwise not retried. */
+  readonly namesCancelled: boolean;
+}
 
-const ACTIONS = {
-  retry: {
-    verb: 'Retry',
-    ongoing: 'Retrying',
-    done: 'Retried',
-    consequence:
-      'Each run continues from the step that failed, which may repeat its side effects. A selected child is retried even if its parent has handled the failure.',
-    appliesTo: ({ state }: ListedRunView): boolean => state === 'failed',
-    others: 'not failed',
-  },
-  cancel: {
-    verb: 'Cancel',
-    ongoing: 'Cancelling',
-    done: 'Cancelled',
-    consequence: 'Their running steps are stopped.',
-    appliesTo: ({ state }: ListedRunView): boolean => !FINISHED.has(state),
-    others: 'already finished',
-  },
-} as const;
-type Action = keyof typeof ACTIONS;
-
-/** An action and the runs that it applies to, as the user was asked to confirm it. */
-interface Batch {
-  readonly action: Action;
-  readonly runs: readonly ListedRunView[];
-  /** The number of selected runs that it does not apply to. */
+/** An action and the runs that it applies to, as the user is asked to confirm it. */
+interface Batch extends Pick<JobRequest, 'action' | 'filter'> {
+  readonly runs: number;
+  /** The number of chosen runs that it does not apply to. */
   readonly skipped: number;
 }
 
-interface Progress extends Batch {
-  readonly succeeded: number;
-  readonly failures: readonly { readonly run: ListedRunView; readonly reason: string }[];
+const sumOf = (counts: readonly (number | undefined)[]): number =>
+  counts.reduce<number>((sum, each = 0) => sum + each, 0);
+
+function batchOf(action: JobAction, { filter, counts, namesCancelled }: Chosen): Batch {
+  const cancelled = action === 'retry' && namesCancelled ? (['cancelled'] as const) : [];
+  const states = [...STATES_OF_ACTION[action], ...cancelled].filter((state) => state in counts);
+  const runs = sumOf(states.map((state) => counts[state]));
+  return {
+    action,
+    filter: { ...filter, states },
+    runs,
+    skipped: sumOf(Object.values(counts)) - runs,
+  };
 }
 
-function Confirmation({
-  batch,
-  onConfirm,
-  onBack,
-}: {
-  batch: Batch;
-  onConfirm: () => void;
-  onBack: () => void;
-}) {
-  const { verb, consequence, others } = ACTIONS[batch.action];
+function requestIn(form: HTMLFormElement, { action, filter }: Batch): JobRequest {
+  const fields = new FormData(form);
+  const text = (name: string): string => String(fields.get(name) ?? '');
+  return {
+    action,
+    filter,
+    perSecond: Number(text('perSecond')),
+    ...(fields.has('newCode') && { newCode: true }),
+    ...(action === 'signal' && {
+      signal: { name: text('name'), value: jsonOf('The value', text('value')) },
+    }),
+  };
+}
+
+interface ConfirmationProps {
+  readonly batch: Batch;
+  readonly onConfirm: (request: JobRequest) => Promise<void>;
+  readonly onBack: () => void;
+}
+
+function Confirmation({ batch, onConfirm, onBack }: ConfirmationProps) {
+  const { action, runs, skipped } = batch;
+  const { verb, consequence, others } = ACTIONS[action];
   const dialog = useRef<HTMLDialogElement>(null);
+  const { isBusy, problem, work } = useAction();
   useEffect(() => dialog.current?.showModal(), []);
-  const what = `${verb} ${runCount(batch.runs.length)}`;
+  const what = `${verb} ${runCount(runs)}`;
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const form = event.currentTarget as HTMLFormElement;
+    const dryRun = event.submitter?.getAttribute('name') === 'dryRun';
+    void work(async () => onConfirm({ ...requestIn(form, batch), dryRun }));
+  };
   return (
     <dialog ref={dialog} class="card" aria-label={`${what}?`} onClose={onBack}>
-      <h2>{what}?</h2>
-      <p>{consequence}</p>
-      {batch.skipped > 0 && (
-        <p class="dim">
-          This skips {runCount(batch.skipped)} that {batch.skipped === 1 ? 'has' : 'have'} {others}.
-        </p>
-      )}
-      <div class="row">
-        <button type="button" class="end" onClick={() => dialog.current?.close()}>
-          Back
-        </button>
-        <button
-          type="button"
-          class={batch.action === 'cancel' ? 'danger' : 'main'}
-          onClick={onConfirm}
-        >
-          {what}
-        </button>
-      </div>
-    </dialog>
-  );
-}
-
-interface ReportProps {
-  readonly progress: Progress;
-  readonly isBusy: boolean;
-  readonly onStop: () => void;
-  readonly onDismiss: () => void;
-}
-
-function Report({ progress, isBusy, onStop, onDismiss }: ReportProps) {
-  const { action, runs, succeeded, failures } = progress;
-  const { ongoing, done } = ACTIONS[action];
-  const tried = succeeded + failures.length;
-  const summary = [
-    `${done} ${whole(succeeded)} of ${runCount(runs.length)}.`,
-    failures.length > 0 ? `${whole(failures.length)} could not be ${done.toLowerCase()}.` : [],
-    tried < runs.length ? `Stopped with ${whole(runs.length - tried)} remaining.` : [],
-  ].flat();
-  return (
-    <section class={`card ${failures.length > 0 ? 'problem' : ''}`} aria-label="Bulk action">
-      <div class="row">
-        <strong role="status">
-          {isBusy ? `${ongoing} ${runCount(runs.length)} …` : summary.join(' ')}
-        </strong>
-        {isBusy && (
+      <form class="job-options" onSubmit={submit}>
+        <h2>{what}?</h2>
+        <p>{consequence}</p>
+        {skipped > 0 && (
+          <p class="dim">
+            This skips {runCount(skipped)} that {skipped === 1 ? 'has' : 'have'} {others}.
+          </p>
+        )}
+        {action === 'retry' && (
+          <label class="check">
+            <input type="checkbox" name="newCode" /> Use the current code
+          </label>
+        )}
+        {action === 'signal' && (
           <>
-            <progress aria-label="Progress" value={tried} max={runs.length} />
-            <span class="dim">{whole(tried)} done</span>
+            <label class="check">
+              Signal <input name="name" required maxLength={200} />
+            </label>
+            <label class="check">
+              Value, as JSON <input name="value" />
+            </label>
           </>
         )}
-        <button ref={focused} type="button" class="end" onClick={isBusy ? onStop : onDismiss}>
-          {isBusy ? 'Stop' : 'Dismiss'}
-        </button>
-      </div>
-      {failures.length > 0 && (
-        <ul class="plain lines report">
-          {failures.map(({ run, reason }) => (
-            <li key={run.id} class="breaks">
-              <a class="id" href={`#/runs/${run.id}`}>
-                {run.id}
-              </a>{' '}
-              {run.plan} <span class="error">{reason}</span>
-            </li>
-          ))}
-        </ul>
-      )}
-    </section>
+        <label class="check">
+          Runs per second{' '}
+          <input
+            type="number"
+            name="perSecond"
+            required
+            min={1}
+            max={JOB_RATE.max}
+            defaultValue={JOB_RATE.usual}
+          />
+        </label>
+        <Problem text={problem} />
+        <div class="row">
+          <button type="submit" name="dryRun" disabled={isBusy}>
+            Preview
+          </button>
+          <button type="button" class="end" onClick={() => dialog.current?.close()}>
+            Back
+          </button>
+          <button type="submit" class={action === 'cancel' ? 'danger' : 'main'} disabled={isBusy}>
+            {what}
+          </button>
+        </div>
+      </form>
+    </dialog>
   );
 }
 
 interface BulkActionsProps {
   readonly client: SkeinClient;
-  readonly selection: Selection;
-  /** Receives the runs on which the action succeeded. The others stay selected for another try. */
-  readonly onDone: (runs: readonly ListedRunView[]) => void;
+  readonly chosen: Chosen;
+  readonly onStarted: (job: string, isDryRun: boolean) => void;
   /** The controls that change the selection. */
   readonly children: ComponentChildren;
 }
 
-export function BulkActions({ client, selection, onDone, children }: BulkActionsProps) {
+export function BulkActions({ client, chosen, onStarted, children }: BulkActionsProps) {
   const [asked, setAsked] = useState<Batch | undefined>();
-  const [progress, setProgress] = useState<Progress | undefined>();
-  const { isBusy, work } = useAction();
-  const queue = useRef<ListedRunView[]>([]);
-  const stop = (): void => {
-    queue.current = [];
-  };
-  // Leaving the page stops the action, because its report would be lost.
-  useEffect(() => stop, []);
-
-  const perform = async (batch: Batch): Promise<void> => {
-    const done: ListedRunView[] = [];
-    const failures: Progress['failures'][number][] = [];
-    const report = (): void =>
-      setProgress({ ...batch, succeeded: done.length, failures: [...failures] });
-    const drain = async (): Promise<void> => {
-      for (let run = queue.current.shift(); run; run = queue.current.shift()) {
-        try {
-          await client[batch.action](run.id);
-          done.push(run);
-        } catch (thrown) {
-          failures.push({ run, reason: messageOf(thrown, NO_RESPONSE) });
-        }
-        report();
-      }
-    };
+  const start = async (request: JobRequest): Promise<void> => {
+    const { id, dryRun } = await client.createJob(request);
     setAsked(undefined);
-    queue.current = [...batch.runs];
-    report();
-    await Promise.all(Array.from({ length: CONCURRENCY }, drain));
-    onDone(done);
+    onStarted(id, dryRun);
   };
-  const actionButton = (action: Action) => {
-    const runs = [...selection.values()].filter(ACTIONS[action].appliesTo);
-    const ask = (): void => setAsked({ action, runs, skipped: selection.size - runs.length });
-    return (
-      <button type="button" disabled={isBusy || runs.length === 0} onClick={ask}>
-        {ACTIONS[action].verb} {runs.length > 0 && whole(runs.length)} …
-      </button>
-    );
-  };
+  const batches = JOB_ACTIONS.map((action) => batchOf(action, chosen)).filter(
+    ({ runs }) => runs > 0,
+  );
   return (
-    <div class="bulk">
-      {progress && (
-        <Report
-          progress={progress}
-          isBusy={isBusy}
-          onStop={stop}
-          onDismiss={() => setProgress(undefined)}
-        />
-      )}
-      {selection.size > 0 && (
-        <section class="card row" aria-label="Selection">
-          <strong>{runCount(selection.size)} selected</strong>
-          {children}
-          <span class="end row">
-            {actionButton('retry')}
-            {actionButton('cancel')}
-          </span>
-        </section>
-      )}
-      {asked && (
-        <Confirmation
-          batch={asked}
-          onConfirm={() => void work(() => perform(asked))}
-          onBack={() => setAsked(undefined)}
-        />
-      )}
-    </div>
+    <section class="card row" aria-label="Selection">
+      <strong>{runCount(sumOf(Object.values(chosen.counts)))} selected</strong>
+      {children}
+      <span class="end row">
+        {batches.map((batch) => (
+          <button key={batch.action} type="button" onClick={() => setAsked(batch)}>
+            {ACTIONS[batch.action].verb} {whole(batch.runs)} …
+          </button>
+        ))}
+        {batches.length === 0 && <span class="dim">No action applies to these runs.</span>}
+      </span>
+      {asked && <Confirmation batch={asked} onConfirm={start} onBack={() => setAsked(undefined)} />}
+    </section>
   );
 }

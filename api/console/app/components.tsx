@@ -1,6 +1,8 @@
 /** Components that all pages share. */
+
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useContext, useState } from 'preact/hooks';
+import { CustomerContext } from './customer.ts';
 import type { ParameterValues } from './parameters.ts';
 import { focused, type Query } from './session.ts';
 
@@ -88,6 +90,8 @@ export function ExperimentsChoice({
   parameters: URLSearchParams;
   change: (values: ParameterValues) => void;
 }) {
+  const hasNone = useContext(CustomerContext)?.hasExperiments === false;
+  if (hasNone && !parameters.has('experiments')) return <span class="end" />;
   return (
     <label class="check end" title="Alerts and the error budget always count these runs.">
       <input

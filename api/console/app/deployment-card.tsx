@@ -1,4 +1,5 @@
 /** The versions of one deployment with their failure rates, and the controls that ramp, promote or withdraw one. */
+
 import { useState } from 'preact/hooks';
 import type { DeploymentView, SkeinClient } from 'skein/client';
 import {
@@ -9,6 +10,7 @@ import {
   type VersionOutcomes,
 } from '../../../contracts/tenants/deployment.ts';
 import { Problem, TableHead } from './components.tsx';
+import { useIsCustomer } from './customer.ts';
 import { dayAndTime } from './format.ts';
 import { linkTo } from './parameters.ts';
 import { ago, useAction } from './session.ts';
@@ -70,7 +72,17 @@ interface RowProps {
   readonly choose: ((action: Action) => void) | undefined;
 }
 
+/** A customer sees the columns about replicas and actors only if the deployment has any. */
+function useOptionalColumns({ versions }: DeploymentView) {
+  const isCustomer = useIsCustomer();
+  return {
+    hasReplicas: !isCustomer || versions.some(({ replicas }) => replicas > 0),
+    hasActors: !isCustomer || versions.some(({ actors }) => actors.length > 0),
+  };
+}
+
 function VersionRow({ of, at, outcomes, choose }: RowProps) {
+  const { hasReplicas, hasActors } = useOptionalColumns(of);
   const id = `${of.name}@${at.version}`;
   return (
     <tr>
@@ -83,13 +95,15 @@ function VersionRow({ of, at, outcomes, choose }: RowProps) {
       <td data-name="Deployed" title={dayAndTime(at.deployedAt)}>
         {ago(at.deployedAt)}
       </td>
-      <td data-name="Replicas">{at.replicas}</td>
+      {hasReplicas && <td data-name="Replicas">{at.replicas}</td>}
       <td data-name="Failed runs (1 h)">
         <FailureRate outcomes={outcomes?.runs} link={runsOf(id, '', 'failed')} />
       </td>
-      <td data-name="Failed turns (1 h)">
-        <FailureRate outcomes={outcomes?.turns} />
-      </td>
+      {hasActors && (
+        <td data-name="Failed turns (1 h)">
+          <FailureRate outcomes={outcomes?.turns} />
+        </td>
+      )}
       <td data-name="Workflows and actors" class="names">
         {at.workflows.map((name) => (
           <a key={name} href={runsOf(id, name)}>
@@ -162,17 +176,21 @@ export function DeploymentCard({ client, deployment, compared, mayAct }: CardPro
     await client.rollOut(requestOf(chosen, Number(`${Number(percent)}e-2`)));
     setChoice(undefined);
   };
+  const { hasReplicas, hasActors } = useOptionalColumns(deployment);
+  const lockNote = useIsCustomer() ? 'managed for you' : 'locked';
   const columns = [
     'Version',
     'Deployed',
-    'Replicas',
+    ...(hasReplicas ? ['Replicas'] : []),
     'Failed runs (1 h)',
-    'Failed turns (1 h)',
+    ...(hasActors ? ['Failed turns (1 h)'] : []),
     'Workflows and actors',
   ];
   return (
     <section class="card">
-      <h2>{name}</h2>
+      <h2>
+        {name} {deployment.isLocked && <span class="dim">({lockNote})</span>}
+      </h2>
       <table class="stacked deployed versions" aria-label={`versions of ${name}`}>
         <TableHead columns={mayAct ? [...columns, 'Actions'] : columns} />
         <tbody>

@@ -9,6 +9,7 @@ import { Alerts } from './alerts.tsx';
 import { ApprovalsPage } from './approvals-page.tsx';
 import { ChaosPage, ExperimentPage, Faults } from './chaos-page.tsx';
 import { Problem } from './components.tsx';
+import { CustomerContext, useCustomer } from './customer.ts';
 import { FailedTurns } from './failed-turns.tsx';
 import { FailuresPage } from './failures-page.tsx';
 import { HaltAll, Halts } from './halts.tsx';
@@ -105,7 +106,14 @@ function Page({
         />
       );
     case 'workflows':
-      return <WorkflowsPage client={client} mayAct={mayAct} isOperator={canOperate(role)} />;
+      return (
+        <WorkflowsPage
+          client={client}
+          mayAct={mayAct}
+          isOperator={canOperate(role)}
+          isAdmin={role === 'admin'}
+        />
+      );
     case 'schedules':
       return <SchedulesPage client={client} mayAct={mayAct} />;
     case 'runs':
@@ -115,7 +123,7 @@ function Page({
       ) : (
         <>
           {canOperate(role) && <Alerts client={client} tenant={tenant} />}
-          <RunsPage client={client} mayAct={mayAct} />
+          <RunsPage client={client} mayAct={mayAct} isAdmin={role === 'admin'} />
         </>
       );
     case 'failures':
@@ -138,7 +146,15 @@ function Page({
       return <SkillsPage client={client} mayAct={mayAct} />;
     case 'actors':
       if (id && part === 'key')
-        return <ActorPage key={`${id}/${value}`} client={client} kind={id} actorKey={value} />;
+        return (
+          <ActorPage
+            key={`${id}/${value}`}
+            client={client}
+            kind={id}
+            actorKey={value}
+            mayAct={mayAct}
+          />
+        );
       return (
         <>
           <FailedTurns key={id} client={client} range={LAST_HOUR} kind={id || undefined} most={3} />
@@ -196,8 +212,12 @@ function Console({ client }: { client: SkeinClient }) {
   if (caller.value === null) return <Login why="This API key is unknown, expired or revoked." />;
   const role = caller.value?.role;
   const isOperator = canOperate(role);
+  const customer = useCustomer(client, caller.value);
   const [page, id] = [route[0] || 'overview', route[1]];
   const title = PAGES.find(([name]) => name === page)?.[1] ?? 'Skein';
+  const tabs = PAGES.filter(([name]) =>
+    FOR_OPERATORS.has(name) ? isOperator : name === page || !customer?.emptyPages.has(name),
+  );
   const main = useRef<HTMLElement>(null);
   const isFirst = useRef(true);
   useEffect(() => {
@@ -212,14 +232,14 @@ function Console({ client }: { client: SkeinClient }) {
     tab?.scrollIntoView({ block: 'nearest', inline: 'center' });
   }, [route.join('/'), isOperator]);
   return (
-    <>
+    <CustomerContext.Provider value={customer}>
       <button type="button" class="skip" onClick={() => main.current?.focus()}>
         Skip to content
       </button>
       <header class="top">
         <strong>Skein</strong>
         <nav>
-          {PAGES.filter(([name]) => isOperator || !FOR_OPERATORS.has(name)).map(([name, each]) => (
+          {tabs.map(([name, each]) => (
             <a key={name} href={`#/${name}`} aria-current={page === name ? 'page' : undefined}>
               {each}
               {name === 'waiting' && <PendingCount client={client} />}
@@ -256,7 +276,7 @@ function Console({ client }: { client: SkeinClient }) {
           <Page client={client} route={route} role={role} tenant={caller.value?.tenant} />
         )}
       </main>
-    </>
+    </CustomerContext.Provider>
   );
 }
 

@@ -10,6 +10,7 @@ import type {
 import { AlertList, useAlerts } from './alerts.tsx';
 import { ExperimentsChoice, StaleNotice } from './components.tsx';
 import { FailedTurns } from './failed-turns.tsx';
+import { FirstRunHint } from './first-run-hint.tsx';
 import { rounded, runCount, whole } from './format.ts';
 import { OverviewCharts } from './overview-charts.tsx';
 import { errorRateOf, TenantTable } from './overview-tenants.tsx';
@@ -214,10 +215,7 @@ function NoRuns({ range, retained }: { range: TimeRange; retained: number | unde
   return (
     <p class="card empty">
       {retained === 0 ? (
-        <>
-          No runs yet. <a href="#/workflows">Start a workflow</a> or{' '}
-          <a href="#/skills">try a skill</a>.
-        </>
+        <FirstRunHint />
       ) : (
         <>
           No runs started in the {range.name.toLowerCase()}. Choose a longer time range, or{' '}

@@ -1,6 +1,8 @@
 /** The overview's table of the workflows, plans and skills with the most runs. */
+
 import type { SkeinClient } from 'skein/client';
 import { StaleNotice, TableHead } from './components.tsx';
+import { useIsCustomer } from './customer.ts';
 import { rounded, whole } from './format.ts';
 import { linkTo, type ParameterValues } from './parameters.ts';
 import { span, useQuery } from './session.ts';
@@ -19,6 +21,7 @@ interface WorkflowsProps {
 /** It has its own query, because the first breakdown of a long range is slower than the totals. */
 export function BusiestWorkflows({ client, range, scope }: WorkflowsProps) {
   const withoutExperiments = scope.experiments ? undefined : true;
+  const title = useIsCustomer() ? 'Busiest workflows' : 'Busiest workflows and skills';
   const query = useQuery(
     () => client.statistics({ since: startOf(range), withoutExperiments, by: 'workflow' }),
     EVERY_MS,
@@ -27,8 +30,8 @@ export function BusiestWorkflows({ client, range, scope }: WorkflowsProps) {
   const workflows = query.value?.workflows ?? [];
   if (workflows.length === 0 && query.problem === undefined) return null;
   return (
-    <section class="card" aria-label="Busiest workflows and skills">
-      <h2>Busiest workflows and skills</h2>
+    <section class="card" aria-label={title}>
+      <h2>{title}</h2>
       <StaleNotice seen={query} />
       <table class="plans">
         <TableHead columns={['Name', 'Runs', 'Failed', 'Error rate', 'p95']} />

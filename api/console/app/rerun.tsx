@@ -58,7 +58,7 @@ export function Rerun({ client, run }: { client: SkeinClient; run: RunView }) {
           checked={isNew}
           onChange={(event) => setIsNew(event.currentTarget.checked)}
         />{' '}
-        Use the current versions of the skills
+        Use the current code
       </label>
       <Problem text={problem} />
       <div class="row">

@@ -1,4 +1,5 @@
 /** The filters of the run list, and their translation into a search. */
+
 import { useState } from 'preact/hooks';
 import type { ListedRunView, RunSearch, RunTotalsView, SkeinClient } from 'skein/client';
 import { ExperimentsChoice, Problem } from './components.tsx';
@@ -6,6 +7,7 @@ import { whole } from './format.ts';
 import type { ParameterValues } from './parameters.ts';
 import { CANCELLED } from './run-state.tsx';
 import { idIn, namedRun, pageOfId, textSearch } from './search-text.ts';
+import { useQuery } from './session.ts';
 import { rangeNamed, startOf, TIME_RANGES } from './time-range.ts';
 
 /** Bookmarks may have the parameter's earlier name, `plan`. */
@@ -14,6 +16,8 @@ const chosenWorkflow = (parameters: URLSearchParams): string | undefined =>
 const NO_WORKFLOW = { workflow: undefined, plan: undefined };
 
 const STATES = ['running', 'waiting', 'paused', 'succeeded', 'failed', 'cancelled'] as const;
+type ShownState = (typeof STATES)[number];
+const OPEN: readonly ShownState[] = ['running', 'waiting', 'paused'];
 const LABELS_MAX = 8;
 
 /** Whether a custom range ends before it starts, which the API refuses. */
@@ -23,9 +27,12 @@ export const isReversed = (parameters: URLSearchParams): boolean =>
 /** Returns the search for the runs that match in any state. */
 export function anyStateSearch(parameters: URLSearchParams): RunSearch {
   const range = rangeNamed(parameters.get('range'));
+  const since = range ? startOf(range) : (parameters.get('since') ?? undefined);
+  const until = parameters.get('until') ?? undefined;
   return {
-    since: range ? startOf(range) : (parameters.get('since') ?? undefined),
-    until: parameters.get('until') ?? undefined,
+    ...(parameters.has('ended') ? { endedSince: since, endedUntil: until } : { since, until }),
+    version: parameters.get('version') ?? undefined,
+    allTenants: parameters.has('all') || undefined,
     labels: parameters.getAll('label'),
     withoutExperiments: parameters.has('experiments') ? undefined : true,
     workflow: chosenWorkflow(parameters),
@@ -33,18 +40,23 @@ export function anyStateSearch(parameters: URLSearchParams): RunSearch {
   };
 }
 
-/** Returns the search for the listed runs. The API has no state for cancelled runs, only an error code. */
-export function listSearch(parameters: URLSearchParams): RunSearch {
-  const search = anyStateSearch(parameters);
-  const state = parameters.get('state') ?? undefined;
-  if (state === 'failed') return { ...search, state, withoutCancelled: true };
-  if (state !== 'cancelled') return { ...search, state };
-  // A cancelled run has no other error code, so such a search matches nothing.
-  const hasOtherCode = search.code !== undefined && search.code !== CANCELLED;
-  return { ...search, code: CANCELLED, withoutCancelled: hasOtherCode || undefined };
+/** Returns the states that the user has chosen, or undefined for any. */
+export function chosenStates(parameters: URLSearchParams): readonly ShownState[] | undefined {
+  const named = parameters.getAll('state');
+  const states = STATES.filter(
+    (state) => named.includes(state) || (named.includes('open') && OPEN.includes(state)),
+  );
+  return states.length > 0 ? states : undefined;
 }
 
-const stateOf = ({ state, code }: ListedRunView) => (code === CANCELLED ? 'cancelled' : state);
+/** Returns the search for the listed runs. */
+export const listSearch = (parameters: URLSearchParams): RunSearch => ({
+  ...anyStateSearch(parameters),
+  states: chosenStates(parameters),
+});
+
+export const stateOf = ({ state, code }: ListedRunView): ShownState =>
+  code === CANCELLED ? 'cancelled' : state === 'interrupted' ? 'running' : state;
 
 /** Returns the run that has the search text as its caller's ID, unless another state is chosen. */
 export async function listedNamedRun(
@@ -52,8 +64,7 @@ export async function listedNamedRun(
   parameters: URLSearchParams,
 ): Promise<ListedRunView | undefined> {
   const named = await namedRun(client, parameters);
-  const state = parameters.get('state');
-  return named && (!state || state === stateOf(named)) ? named : undefined;
+  return named && chosenStates(parameters)?.includes(stateOf(named)) !== false ? named : undefined;
 }
 
 /** Counts the runs that match in any state, including the one that has the search text as its caller's ID. */
@@ -69,7 +80,7 @@ export async function countMatches(
   if (!named) return total;
   const { runs: counted } = await client.list({ idPrefix: named.id, ...search });
   if (counted.some(({ id }) => id === named.id)) return total;
-  const state = STATES.find((each) => each === stateOf(named)) ?? 'running';
+  const state = stateOf(named);
   return {
     ...total,
     runs: total.runs + 1,
@@ -77,14 +88,12 @@ export async function countMatches(
   };
 }
 
-/** Returns the number of runs in the chosen state. */
-export function matchingCount(
+/** Returns the numbers of runs in the chosen states. */
+export const matchingCounts = (
   parameters: URLSearchParams,
-  { runs, states }: RunTotalsView,
-): number {
-  const state = STATES.find((each) => each === parameters.get('state'));
-  return state ? states[state] : runs;
-}
+  { states }: RunTotalsView,
+): Readonly<Partial<Record<ShownState, number>>> =>
+  Object.fromEntries((chosenStates(parameters) ?? STATES).map((state) => [state, states[state]]));
 
 /** Returns the change that adds a label to the filter. */
 export const withLabel = (parameters: URLSearchParams, label: string): ParameterValues => ({
@@ -140,6 +149,16 @@ function TimeFilter({ parameters, change }: FilterProps) {
         ))}
         <option value="custom">Custom range</option>
       </select>
+      {range !== '' && (
+        <select
+          aria-label="Time of"
+          value={parameters.get('ended') ?? ''}
+          onChange={(event) => change({ ended: event.currentTarget.value })}
+        >
+          <option value="">by start time</option>
+          <option value="1">by end time</option>
+        </select>
+      )}
       {range === 'custom' && (
         <span class="row">
           {field('since', 'From')}
@@ -188,13 +207,37 @@ function LabelFilter({ parameters, change }: FilterProps) {
   );
 }
 
+/** Offers the versions of the tenant's deployments, if it has any. */
+function VersionFilter({ client, parameters, change }: FilterProps & { client: SkeinClient }) {
+  const { value: deployments = [] } = useQuery(() => client.deployments(), 0, []);
+  const chosen = parameters.get('version') ?? '';
+  const stored = deployments.flatMap(({ name, versions }) =>
+    versions.map(({ version }) => `${name}@${version}`),
+  );
+  const versions = [...new Set([...stored, chosen])].filter(Boolean);
+  if (versions.length === 0) return null;
+  return (
+    <select
+      aria-label="Version"
+      value={chosen}
+      onChange={(event) => change({ version: event.currentTarget.value })}
+    >
+      <option value="">Any version</option>
+      {versions.map((version) => (
+        <option key={version}>{version}</option>
+      ))}
+    </select>
+  );
+}
+
 /** `counts` are those of all runs that match the filters other than the state. */
 export function RunFilters({
   client,
   parameters,
   change,
   counts,
-}: FilterProps & { client: SkeinClient; counts: RunTotalsView | undefined }) {
+  isAdmin,
+}: FilterProps & { client: SkeinClient; counts: RunTotalsView | undefined; isAdmin: boolean }) {
   const openRun = async (event: Event): Promise<void> => {
     event.preventDefault();
     // The list reports a search that fails.
@@ -202,12 +245,19 @@ export function RunFilters({
     const id = named?.id ?? idIn(parameters);
     if (id) location.hash = named ? `#/runs/${id}` : await pageOfId(client, id);
   };
+  const named = parameters.getAll('state');
+  const choose = (state: string, { shiftKey, ctrlKey, metaKey }: MouseEvent): void => {
+    const others = named.filter((each) => each !== state);
+    const toggled = others.length < named.length ? others : [...others, state];
+    change({ state: state && (shiftKey || ctrlKey || metaKey) ? toggled : state });
+  };
   const stateButton = (state: string, count: number | undefined) => (
     <button
       key={state}
       type="button"
-      aria-pressed={(parameters.get('state') ?? '') === state}
-      onClick={() => change({ state })}
+      title={state && 'Hold Shift to choose several states'}
+      aria-pressed={state ? named.includes(state) : named.length === 0}
+      onClick={(event) => choose(state, event)}
     >
       {state || 'all'} {count !== undefined && <span class="dim">{whole(count)}</span>}
     </button>
@@ -241,11 +291,23 @@ export function RunFilters({
           </button>
         )}
         <TimeFilter parameters={parameters} change={change} />
+        <VersionFilter client={client} parameters={parameters} change={change} />
         <LabelFilter parameters={parameters} change={change} />
       </div>
       <div class="row states">
         {stateButton('', counts?.runs)}
+        {stateButton('open', counts && OPEN.reduce((sum, state) => sum + counts.states[state], 0))}
         {STATES.map((state) => stateButton(state, counts?.states[state]))}
+        {isAdmin && (
+          <label class="check">
+            <input
+              type="checkbox"
+              checked={parameters.has('all')}
+              onChange={(event) => change({ all: event.currentTarget.checked ? '1' : undefined })}
+            />{' '}
+            All tenants
+          </label>
+        )}
         <ExperimentsChoice parameters={parameters} change={change} />
       </div>
     </search>

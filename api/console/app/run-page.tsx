@@ -127,6 +127,16 @@ function Actions({ client, run }: { client: SkeinClient; run: RunView }) {
           Retry
         </button>
       )}
+      {run.state === 'failed' && (
+        <button
+          type="button"
+          title="Continue from the failure with the current code. Finished steps are not repeated."
+          disabled={isBusy}
+          onClick={() => work(() => client.retry(run.id, { newCode: true }))}
+        >
+          Retry with new code
+        </button>
+      )}
       {['running', 'waiting'].includes(run.state) && (
         <button type="button" disabled={isBusy} onClick={act('pause')}>
           Pause

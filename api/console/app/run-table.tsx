@@ -43,6 +43,7 @@ function RunRow({ run, selection, onSelect, onLabel }: RunTableProps & { run: Li
       </td>
       <td class="wraps of-plan">
         <a href={`#/runs/${id}`}>{plan}</a>{' '}
+        {run.tenant && <small class="dim">of {run.tenant} </small>}
         {code && code !== CANCELLED && (
           <small class={run.state === 'waiting' ? 'dim' : 'error'}>{code}</small>
         )}
@@ -121,7 +122,7 @@ export function RunTable(props: RunTableProps) {
             State
           </th>
           <th scope="col" class="of-plan">
-            Plan
+            Workflow
           </th>
           <th scope="col" class="optional">
             Labels

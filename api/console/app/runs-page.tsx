@@ -1,28 +1,33 @@
 /** The list of runs. The server filters, sorts and counts them, so each applies to all pages. */
+import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import type { ListedRunView, RunSearch, SkeinClient } from 'skein/client';
-import { BulkActions } from './bulk-actions.tsx';
-import { Problem, StaleNotice } from './components.tsx';
+import type { ListedRunView, SkeinClient } from 'skein/client';
+import { BulkActions, type Chosen } from './bulk-actions.tsx';
+import { StaleNotice } from './components.tsx';
 import { FailedTurns } from './failed-turns.tsx';
+import { FirstRunHint } from './first-run-hint.tsx';
 import { runCount, whole } from './format.ts';
+import { useJobReports } from './job-reports.tsx';
 import { useParameters } from './parameters.ts';
 import {
+  anyStateSearch,
+  chosenStates,
   countMatches,
   isReversed,
   listedNamedRun,
   listSearch,
-  matchingCount,
+  matchingCounts,
   RunFilters,
+  stateOf,
   withLabel,
 } from './run-filters.tsx';
-import { ORDERS, type Order, RunTable, type Selection } from './run-table.tsx';
+import { ORDERS, RunTable, type Selection } from './run-table.tsx';
 import { idIn, namedRun } from './search-text.ts';
-import { useAction, useQuery } from './session.ts';
+import { useQuery } from './session.ts';
 import { LAST_DAY, rangeNamed } from './time-range.ts';
 
 const EVERY_MS = 2_000;
 const PAGE = 50;
-const SELECTED_MAX = 1_000;
 const NO_SELECTION: Selection = new Map();
 
 /** State that returns to `initial` when `key` changes. An update that was begun under an earlier key is ignored. */
@@ -45,20 +50,10 @@ const keyOf = (parameters: URLSearchParams, ...ignored: readonly string[]): stri
 /** The other filters do not apply to turns, so failed turns are listed only without them. */
 const FAILED_ONLY = keyOf(new URLSearchParams({ state: 'failed' }));
 
-async function firstRuns(
-  client: SkeinClient,
-  search: RunSearch,
-  order: Order,
-): Promise<readonly ListedRunView[]> {
-  const runs: ListedRunView[] = [];
-  let cursor: string | undefined;
-  do {
-    const page = await client.list({ ...search, order, cursor, limit: 200 });
-    runs.push(...page.runs);
-    cursor = page.next ?? undefined;
-  } while (cursor !== undefined && runs.length < SELECTED_MAX);
-  return runs;
-}
+const countsOf = (selection: Selection): Chosen['counts'] =>
+  Object.fromEntries(
+    [...Map.groupBy(selection.values(), stateOf)].map(([state, runs]) => [state, runs.length]),
+  );
 
 interface PagerProps {
   /** The cursors of the second page up to the current one. */
@@ -67,9 +62,10 @@ interface PagerProps {
   readonly matching: number | undefined;
   readonly next: string | null;
   readonly onPage: (cursors: readonly string[]) => void;
+  readonly children: ComponentChildren;
 }
 
-function Pager({ cursors, shown, matching, next, onPage }: PagerProps) {
+function Pager({ cursors, shown, matching, next, onPage, children }: PagerProps) {
   const before = cursors.length * PAGE;
   return (
     <div class="row pager">
@@ -79,6 +75,7 @@ function Pager({ cursors, shown, matching, next, onPage }: PagerProps) {
           matching !== undefined &&
           ` of ${runCount(Math.max(matching, before + shown))}`}
       </span>
+      {children}
       <button
         type="button"
         class="end"
@@ -98,15 +95,17 @@ function Pager({ cursors, shown, matching, next, onPage }: PagerProps) {
   );
 }
 
-export function RunsPage(props: { client: SkeinClient; mayAct: boolean }) {
-  const { client, mayAct } = props;
+export function RunsPage(props: { client: SkeinClient; mayAct: boolean; isAdmin: boolean }) {
+  const { client, mayAct, isAdmin } = props;
   const [parameters, change] = useParameters('runs');
   const hasNoRange = isReversed(parameters);
   const id = idIn(parameters);
   const order = ORDERS.find((each) => each === parameters.get('order')) ?? 'newest';
   const [cursors, setCursors] = useStateFor<readonly string[]>(keyOf(parameters), []);
   const [stored, setSelection] = useStateFor(keyOf(parameters, 'order'), NO_SELECTION);
-  const selecting = useAction();
+  const [isAllSelected, setAllSelected] = useStateFor(keyOf(parameters, 'order'), false);
+  const scope = { allTenants: parameters.has('all') || undefined };
+  const jobs = useJobReports({ client, scope, mayAct });
 
   const cursor = cursors.at(-1);
   const pageKey = `${keyOf(parameters)} ${cursor}`;
@@ -118,7 +117,8 @@ export function RunsPage(props: { client: SkeinClient; mayAct: boolean }) {
         ? { runs: [named ?? (await client.get(id))], next: null }
         : await client.list({ ...listSearch(parameters), order, cursor, limit: PAGE });
       const others = found.runs.filter((run) => run.id !== named?.id);
-      return { runs: named ? [named, ...others] : others, next: found.next, key: pageKey };
+      const runs = named ? [named, ...others] : others;
+      return { runs, next: found.next, key: pageKey, hasNamed: named !== undefined };
     },
     EVERY_MS,
     [pageKey],
@@ -133,7 +133,8 @@ export function RunsPage(props: { client: SkeinClient; mayAct: boolean }) {
     [countKey],
   );
   const counts = counted.value?.key === countKey ? counted.value.total : undefined;
-  const matching = counts && matchingCount(parameters, counts);
+  const byState = counts && matchingCounts(parameters, counts);
+  const matching = byState && Object.values(byState).reduce((sum, each) => sum + each, 0);
   // The previous page stays visible while the next one loads, but not if that fails.
   const isCurrent = page.value?.key === pageKey;
   const runs: readonly ListedRunView[] = isCurrent || !page.problem ? (page.value?.runs ?? []) : [];
@@ -141,27 +142,55 @@ export function RunsPage(props: { client: SkeinClient; mayAct: boolean }) {
   // A selected run may have changed its state since it was selected.
   const selection = new Map([
     ...stored,
-    ...runs.flatMap((run) => (stored.has(run.id) ? [[run.id, run] as const] : [])),
+    ...runs.flatMap((run) => (isAllSelected || stored.has(run.id) ? [[run.id, run] as const] : [])),
   ]);
-  const select = (chosen: readonly ListedRunView[], isSelected: boolean): void =>
+  const select = (chosen: readonly ListedRunView[], isSelected: boolean): void => {
+    setAllSelected(() => false);
     setSelection((before) => {
-      const after = new Map(before);
+      const after = new Map(isAllSelected ? selection : before);
       for (const run of chosen) {
         if (isSelected) after.set(run.id, run);
         else after.delete(run.id);
       }
       return after;
     });
-  const selectAll = () =>
-    selecting.work(async () => {
-      const named = await listedNamedRun(client, parameters);
-      const found = await firstRuns(client, listSearch(parameters), order);
-      select(named ? [named, ...found] : found, true);
-    });
+  };
+  const clear = (): void => select([...selection.values()], false);
+  // The filter does not select the run that has the search text as its caller's ID.
+  const selectAll = mayAct &&
+    !isAllSelected &&
+    !page.value?.hasNamed &&
+    selection.size < (matching ?? 0) && (
+      <button type="button" onClick={() => setAllSelected(() => true)}>
+        Select all {whole(matching ?? 0)}
+      </button>
+    );
+  const chosen: Chosen =
+    isAllSelected && byState
+      ? {
+          filter: anyStateSearch(parameters),
+          counts: byState,
+          namesCancelled: chosenStates(parameters)?.includes('cancelled') === true,
+        }
+      : {
+          filter: { ...scope, ids: [...selection.keys()] },
+          counts: countsOf(selection),
+          namesCancelled: true,
+        };
+  const onStarted = (job: string, isDryRun: boolean): void => {
+    jobs.show(job);
+    if (!isDryRun) clear();
+  };
 
   return (
     <>
-      <RunFilters client={client} parameters={parameters} change={change} counts={counts} />
+      <RunFilters
+        client={client}
+        parameters={parameters}
+        change={change}
+        counts={counts}
+        isAdmin={isAdmin}
+      />
       <StaleNotice seen={page.problem ? page : counted} />
       <section class="card runs-card scrolls" aria-busy={!isCurrent}>
         {runs.length > 0 && (
@@ -186,9 +215,7 @@ export function RunsPage(props: { client: SkeinClient; mayAct: boolean }) {
                 No runs match. <a href="#/runs">Clear the filters</a>
               </>
             ) : (
-              <>
-                No runs yet: <a href="#/skills">try a skill</a>
-              </>
+              <FirstRunHint />
             )}
           </p>
         )}
@@ -203,7 +230,9 @@ export function RunsPage(props: { client: SkeinClient; mayAct: boolean }) {
             setCursors(() => chosen);
             scrollTo(0, 0);
           }}
-        />
+        >
+          {selection.size === 0 && selectAll}
+        </Pager>
       )}
       {keyOf(parameters, 'order', 'range') === FAILED_ONLY && (
         <FailedTurns
@@ -212,19 +241,18 @@ export function RunsPage(props: { client: SkeinClient; mayAct: boolean }) {
           most={5}
         />
       )}
-      <BulkActions client={client} selection={selection} onDone={(done) => select(done, false)}>
-        {matching !== undefined && selection.size < Math.min(matching, SELECTED_MAX) && (
-          <button type="button" disabled={selecting.isBusy} onClick={selectAll}>
-            {matching > SELECTED_MAX
-              ? `Select the first ${whole(SELECTED_MAX)} of ${whole(matching)}`
-              : `Select all ${whole(matching)}`}
-          </button>
+      {jobs.earlier}
+      <div class="bulk">
+        {jobs.cards}
+        {selection.size > 0 && (
+          <BulkActions client={client} chosen={chosen} onStarted={onStarted}>
+            {selectAll}
+            <button type="button" onClick={clear}>
+              Clear
+            </button>
+          </BulkActions>
         )}
-        <button type="button" onClick={() => setSelection(() => NO_SELECTION)}>
-          Clear
-        </button>
-        <Problem text={selecting.problem} />
-      </BulkActions>
+      </div>
     </>
   );
 }

@@ -3,6 +3,7 @@
 import { useState } from 'preact/hooks';
 import type { ScheduleStatusView, SkeinClient } from 'skein/client';
 import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
+import { useIsCustomer } from './customer.ts';
 import { dayAndTime, runCount } from './format.ts';
 import { linkTo } from './parameters.ts';
 import { ago, span, useAction, useQuery } from './session.ts';
@@ -86,6 +87,7 @@ function ScheduleRow({ client, schedule, mayAct }: RowProps) {
 }
 
 export function SchedulesPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
+  const isCustomer = useIsCustomer();
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const after = cursors.at(-1);
   const query = useQuery(() => client.schedules({ after, limit: PAGE + 1 }), EVERY_MS, [after]);
@@ -100,8 +102,13 @@ export function SchedulesPage({ client, mayAct }: { client: SkeinClient; mayAct:
       <StaleNotice seen={query} />
       {query.value?.length === 0 && !after && (
         <p class="card empty">
-          This tenant has no schedules. A program creates them with <code>schedules.set</code>, and
-          an operator with <code>skein up --schedules FILE</code>.
+          This tenant has no schedules. A program creates them with <code>schedules.set</code>
+          {!isCustomer && (
+            <>
+              , and an operator with <code>skein up --schedules FILE</code>
+            </>
+          )}
+          .
         </p>
       )}
       {schedules.length > 0 && (

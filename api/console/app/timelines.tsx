@@ -1,5 +1,7 @@
 /** Timelines that show when a run was waiting, computing or calling out. */
+
 import type { SpanView, TraceView } from 'skein/client';
+import { useIsCustomer } from './customer.ts';
 import { span } from './session.ts';
 
 /** In drawing order, so that computing stays visible on top of concurrent waits. */
@@ -29,16 +31,19 @@ export const isWork = ({ name }: Pick<SpanView, 'name'>): boolean =>
   /^(thread hop|node hop|sandbox call|plain call|host call)/.test(name);
 
 /** The colour legend. */
-export const Legend = () => (
-  <span class="end dim key">
-    {KINDS.map((kind) => (
-      <span key={kind}>
-        <i class={kind} />
-        {LABELS[kind]}
-      </span>
-    ))}
-  </span>
-);
+export function Legend() {
+  const labels = useIsCustomer() ? { ...LABELS, overhead: 'processing' } : LABELS;
+  return (
+    <span class="end dim key">
+      {KINDS.map((kind) => (
+        <span key={kind}>
+          <i class={kind} />
+          {labels[kind]}
+        </span>
+      ))}
+    </span>
+  );
+}
 
 /** A time interval, relative to the start of the run. */
 export interface Interval {

@@ -1,7 +1,9 @@
 /** The trace of a run: its critical path, the activity of each thread, and every span. */
+
 import { useMemo, useState } from 'preact/hooks';
 import type { SkeinClient, SpanView, TraceView } from 'skein/client';
 import { StaleNotice } from './components.tsx';
+import { inCustomerWords, useIsCustomer } from './customer.ts';
 import { span as lasting, useQuery } from './session.ts';
 import { type Axis, axisOf, type Interval, isWork, kindOf, Lane, Legend } from './timelines.tsx';
 
@@ -45,7 +47,10 @@ export function Causes({
   choose?: (stretch: Interval & { readonly spanId: string }) => void;
 }) {
   const axis = axisOf(trace);
-  const causes = causesOf(trace);
+  const isCustomer = useIsCustomer();
+  const causes = causesOf(trace).map(
+    ([what, cause]): Cause => [isCustomer ? inCustomerWords(what) : what, cause],
+  );
   const whole = causes.reduce((sum, [, { ms }]) => sum + ms, 0);
   return (
     <>
@@ -138,6 +143,7 @@ function Rows({
   chosen: string | undefined;
   choose: (span: SpanView) => void;
 }) {
+  const isCustomer = useIsCustomer();
   const [top, scroll] = useState(0);
   const first = Math.max(0, Math.floor(top / ROW) - 5);
   const height = ROW * Math.min(rows.length, VISIBLE_ROWS);
@@ -170,7 +176,7 @@ function Rows({
             >
               {span.label ?? span.name}
             </span>
-            <span class="dim place">{span.place}</span>
+            <span class="dim place">{!isCustomer && span.place}</span>
             <Lane axis={axis} parts={parts.map((each) => ({ ...each, kind: kindOf(each) }))} />
             <span class="right dim">{lasting(span.elapsedMs)}</span>
           </button>
@@ -250,6 +256,7 @@ function Places({ spans, axis }: { spans: readonly SpanView[]; axis: Axis }) {
 }
 
 export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
+  const isCustomer = useIsCustomer();
   const [isOver, setIsOver] = useState(false);
   const query = useQuery(
     async () => {
@@ -282,8 +289,9 @@ export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
   const lead = ({ atMs, elapsedMs, spanId }: Interval & { readonly spanId: string }): void => {
     zoom({ atMs: atMs - elapsedMs / 10, elapsedMs: 1.2 * elapsedMs });
     const span = spans.find((each) => each.id === spanId);
-    choose(span);
-    if (span?.label === null) showAll(true);
+    const isInternal = span?.label === null;
+    choose(isInternal && isCustomer ? undefined : span);
+    if (isInternal && !isCustomer) showAll(true);
   };
   return (
     <>
@@ -312,22 +320,25 @@ export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
               Reset zoom
             </button>
           )}
-          <label class="end">
-            <input
-              type="checkbox"
-              checked={isAll}
-              onChange={(event) => showAll(event.currentTarget.checked)}
-            />{' '}
-            Include actor messages
-          </label>
+          {!isCustomer && (
+            <label class="end">
+              <input
+                type="checkbox"
+                checked={isAll}
+                onChange={(event) => showAll(event.currentTarget.checked)}
+              />{' '}
+              Include actor messages
+            </label>
+          )}
         </div>
-        {places}
+        {!isCustomer && places}
         <Rows rows={rows} axis={axis} chosen={chosen?.id} choose={choose} />
         {chosen && (
           <dl class="facts">
             <dt>{chosen.name}</dt>
             <dd>
-              {chosen.label} on {chosen.place}, {lasting(chosen.elapsedMs)}, starting{' '}
+              {chosen.label}
+              {!isCustomer && ` on ${chosen.place}`}, {lasting(chosen.elapsedMs)}, starting{' '}
               {lasting(chosen.atMs)} into the run
             </dd>
             {chosen.why && <dt class="error">Error</dt>}
@@ -337,7 +348,7 @@ export function TracePage({ client, id }: { client: SkeinClient; id: string }) {
           </dl>
         )}
       </section>
-      {kinds}
+      {!isCustomer && kinds}
     </>
   );
 }

@@ -59,7 +59,11 @@ function Parts({ trace, viewer }: { trace: WholeTraceView; viewer: Viewer }) {
           );
         })}
       </ul>
-      {trace.isTruncated && <p class="dim">Only the oldest runs of this trace are shown.</p>}
+      {trace.isTruncated && (
+        <p class="dim">
+          This trace is large, so some of its runs, turns or requests may be missing.
+        </p>
+      )}
     </section>
   );
 }

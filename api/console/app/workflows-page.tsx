@@ -1,6 +1,8 @@
 /** The tenant's deployed workflows with their versions, its waiting events and webhooks, its tools, and the replicas that serve them. */
+
 import type { ReplicaView, SkeinClient } from 'skein/client';
 import { StaleNotice, TableHead } from './components.tsx';
+import { useIsCustomer } from './customer.ts';
 import { DeploymentCard, runsOf } from './deployment-card.tsx';
 import { FailingTool } from './failing-tool.tsx';
 import { ago, useQuery } from './session.ts';
@@ -41,9 +43,10 @@ interface PageProps {
   readonly client: SkeinClient;
   readonly mayAct: boolean;
   readonly isOperator: boolean;
+  readonly isAdmin: boolean;
 }
 
-export function WorkflowsPage({ client, mayAct, isOperator }: PageProps) {
+export function WorkflowsPage({ client, mayAct, isOperator, isAdmin }: PageProps) {
   const query = useQuery(
     () => Promise.all([client.deployments(), client.replicas()]),
     EVERY_MS,
@@ -55,6 +58,7 @@ export function WorkflowsPage({ client, mayAct, isOperator }: PageProps) {
     OUTCOMES_EVERY_MS,
     [],
   );
+  const isCustomer = useIsCustomer();
   const [deployments, replicas] = query.value ?? [];
   return (
     <>
@@ -66,8 +70,14 @@ export function WorkflowsPage({ client, mayAct, isOperator }: PageProps) {
       {deployments?.length === 0 && (
         <p class="card empty">
           This tenant has no deployments. An application creates one with{' '}
-          <code>{'connect({ workflows })'}</code>. Registered workflows are under{' '}
-          <a href="#/skills">Skills</a>.
+          <code>{'connect({ workflows })'}</code>, and the CLI with{' '}
+          <code>skein workflows deploy</code>.
+          {!isCustomer && (
+            <>
+              {' '}
+              Registered workflows are under <a href="#/skills">Skills</a>.
+            </>
+          )}
         </p>
       )}
       {deployments?.map((deployment) => (
@@ -76,13 +86,13 @@ export function WorkflowsPage({ client, mayAct, isOperator }: PageProps) {
           client={client}
           deployment={deployment}
           compared={compared.value?.find(({ name }) => name === deployment.name)}
-          mayAct={mayAct}
+          mayAct={deployment.isLocked ? isAdmin : mayAct}
         />
       ))}
       {isOperator && <ToolsCard client={client} />}
       <WaitingEventsCard client={client} />
       <WebhooksCard client={client} />
-      {replicas && (
+      {replicas && (replicas.length > 0 || !isCustomer) && (
         <section class="card">
           <h2>Replicas</h2>
           {replicas.length === 0 ? (

@@ -1,6 +1,12 @@
 import Type from 'typebox';
 import type { ActorMessage } from '../../../actors/index.ts';
-import { type CorrelationId, invariant, LIMITS, success } from '../../../contracts/index.ts';
+import {
+  type CorrelationId,
+  invariant,
+  type Json,
+  LIMITS,
+  success,
+} from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { actorsOfGroup, anyNode, oneNode } from '../group-queries.ts';
 import { ACTOR_CALLS_PATH } from '../protocol.ts';
@@ -29,6 +35,28 @@ const FailureSearch = closed({
   isAllTenants: Type.Optional(Type.Boolean()),
 });
 
+const FailingSearch = closed({
+  ...viewer,
+  kind: Type.Optional(text()),
+  key: Type.Optional(text()),
+});
+
+const Repair = closed({
+  ...viewer,
+  kind: text(),
+  key: text(),
+  by: text(),
+  repair: Type.Union([
+    closed({ action: Type.Enum(['pause', 'resume']) }),
+    closed({
+      action: Type.Enum(['retry', 'discard']),
+      reminder: Type.Optional(text()),
+      message: Type.Optional(text()),
+    }),
+    closed({ action: Type.Literal('replaceState'), state: Type.Unsafe<Json>(Type.Unknown()) }),
+  ]),
+});
+
 const EventPoll = closed({
   kind: text(),
   key: text(),
@@ -46,6 +74,12 @@ const SubscriptionReport = closed({ gateway: text(64), open: count, slow: count,
 function activityOf({ actorActivity }: SkeinNode): NonNullable<SkeinNode['actorActivity']> {
   invariant(actorActivity, 'the node comes from startNode');
   return actorActivity;
+}
+
+/** The field is optional only because the released type of a node lacks it. */
+function repairsOf({ actorRepairs }: SkeinNode): NonNullable<SkeinNode['actorRepairs']> {
+  invariant(actorRepairs, 'the node comes from startNode');
+  return actorRepairs;
 }
 
 export const ACTOR_ROUTES: readonly Route[] = [
@@ -95,6 +129,14 @@ export const ACTOR_ROUTES: readonly Route[] = [
   post('/v1/actor-queries/failures', FailureSearch, {
     node: async (node, { body }) => success(await activityOf(node).failures(body, body)),
     group: anyNode,
+  }),
+  post('/v1/actor-queries/failing', FailingSearch, {
+    node: (node, { body }) => repairsOf(node).failing(body, body),
+    group: anyNode,
+  }),
+  post('/v1/actor-repairs', Repair, {
+    node: (node, { body }) => repairsOf(node).repair(body, body, body.repair, body.by),
+    group: oneNode,
   }),
   post('/v1/actor-queries/list', ActorSearch, {
     node: ({ actorBrowser }, { body }) => actorBrowser.list(body, body.kind, body),

@@ -8,6 +8,7 @@ import {
 } from '../../../contracts/index.ts';
 import {
   BusinessKeySchema,
+  CarriedContextSchema,
   CeilingSchema,
   GrantSchema,
   PlanSchema,
@@ -82,6 +83,7 @@ const Run = closed({
   tenant: Type.Optional(text(64)),
   origin: Type.Optional(Type.Object({})),
   callerTrace: Type.Optional(TraceHeadersSchema),
+  context: Type.Optional(CarriedContextSchema),
 });
 const Start = closed({
   ...Run.properties,

@@ -1,4 +1,4 @@
-import Type from 'typebox';
+import Type, { type Static, type TObject } from 'typebox';
 import { success, TOOL_ACCESS } from '../../../contracts/index.ts';
 import { DeployRequestSchema } from '../../../contracts/schemas.ts';
 import { TenantChangeSchema } from '../../../runtime/index.ts';
@@ -15,8 +15,18 @@ const UsageQuery = Type.Partial(
     limit: Type.Integer({ minimum: 1 }),
   }),
 );
+/** The local socket sends none, and may do everything. */
+const RIGHTS = {
+  access: Type.Optional(Type.Enum(TOOL_ACCESS)),
+  isPlatform: Type.Optional(Type.Boolean()),
+};
+const rightsIn = ({ access = 'all', isPlatform }: Static<TObject<typeof RIGHTS>>) => ({
+  access,
+  isPlatform,
+});
 const Deploy = closed({
   ...DeployRequestSchema.properties,
+  ...RIGHTS,
   access: Type.Enum(TOOL_ACCESS),
   isHosted: Type.Optional(Type.Boolean()),
   by: Type.Optional(text(HALT_TEXT_MAX)),
@@ -30,7 +40,11 @@ const Erase = closed({
   by: text(HALT_TEXT_MAX),
   idempotencyKey: Type.Optional(text(1_000)),
 });
-const Removal = closed({ name: text(64), by: text(HALT_TEXT_MAX) });
+const Removal = closed({
+  name: text(64),
+  by: text(HALT_TEXT_MAX),
+  ...RIGHTS,
+});
 const Pin = closed({ ...Removal.properties, version: Type.Union([text(200), Type.Null()]) });
 
 export const TENANT_ROUTES: readonly Route[] = [
@@ -86,26 +100,23 @@ export const TENANT_ROUTES: readonly Route[] = [
   }),
   post(
     '/v1/tenants/:name/deployments/files',
-    closed({ name: text(), version: Type.Optional(text()) }),
+    closed({ name: text(), version: Type.Optional(text()), ...RIGHTS }),
     {
-      node: ({ deployments }, { name, body }) => deployments.files(name, body.name, body.version),
+      node: ({ deployments }, { name, body }) =>
+        deployments.files(name, body.name, body.version, rightsIn(body)),
       group: anyNode,
     },
   ),
   post('/v1/tenants/:name/deployments/pin', Pin, {
     node: ({ deployments }, { name, body }) =>
-      deployments.pin(name, body.name, body.version, body.by),
+      deployments.pin(name, body.name, body.version, body.by, rightsIn(body)),
     group: anyNode,
   }),
-  post(
-    '/v1/tenants/:name/deployments/remove',
-    closed({ ...Removal.properties, access: Type.Optional(Deploy.properties.access) }),
-    {
-      node: ({ deployments }, { name, body }) =>
-        deployments.remove(name, body.name, body.by, body.access),
-      group: oneNode,
-    },
-  ),
+  post('/v1/tenants/:name/deployments/remove', Removal, {
+    node: ({ deployments }, { name, body }) =>
+      deployments.remove(name, body.name, body.by, body.access, body.isPlatform),
+    group: oneNode,
+  }),
   get('/v1/tenants/:name/workflows', {
     node: ({ deployments }, { name }) => deployments.lookup.workflows(name),
     group: anyNode,

@@ -7,6 +7,7 @@ const app = await connect<typeof welcome>({
   ...(url ? { url, key } : { dataDir: '.skein' }),
   workflows: './workflows',
   // A workflow reaches your databases and SDKs through these, as in `ctx.call('print', text)`.
+  // A tool for your customers' code hides its errors: `{ run, isPublic: true, showError: false }`.
   tools: { print: (text: string) => console.log(text) },
 });
 

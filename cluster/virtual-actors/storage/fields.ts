@@ -20,6 +20,8 @@ export const FIELD = {
   failedMessage: 'm:',
   /** A prefix, followed by a receiver, a channel and a number. Only `OUTBOX_KEY` has such fields. */
   outgoing: 'o:',
+  /** Exists while an operator has paused the actor. */
+  paused: 'p',
   /** A prefix, followed by the reminder's name. */
   reminder: 'r:',
   /** A prefix, followed by a key of the actor's storage. */

@@ -2,6 +2,7 @@
  * Measures what tracing costs actor calls. The speed of a shared machine varies by more than that cost, so a node
  * that traces and one that does not are loaded at the same time, and the figure is the median ratio of their CPU time
  * per call. A saturated node loses at most that much throughput, because the client and the sandbox need no more.
+ * The node that starts first needs more CPU time whatever its settings, so each order is measured once.
  *
  *     node dev/bench/actors/tracing.ts [--rounds=11]
  */
@@ -26,15 +27,17 @@ await once(collector.listen(0, '127.0.0.1'), 'listening');
 const endpoint = `http://127.0.0.1:${(collector.address() as AddressInfo).port}/v1/traces`;
 const exported = { OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: endpoint };
 const sampled = { OTEL_TRACES_SAMPLER: 'parentbased_traceidratio' };
-const SETTINGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  'no tracing, as a control': { OTEL_SDK_DISABLED: 'true' },
+type Variables = Readonly<Record<string, string>>;
+const UNTRACED = { OTEL_SDK_DISABLED: 'true' };
+const SETTINGS: Readonly<Record<string, Variables>> = {
+  'no tracing, as a control': UNTRACED,
   'no export': {},
   '1 % exported': { ...exported, ...sampled, OTEL_TRACES_SAMPLER_ARG: '0.01' },
   '10 % exported': { ...exported, ...sampled, OTEL_TRACES_SAMPLER_ARG: '0.1' },
   'all exported': exported,
 };
 
-async function startWith(variables: Readonly<Record<string, string>>): Promise<SkeinDeployment> {
+async function startWith(variables: Variables): Promise<SkeinDeployment> {
   Object.assign(process.env, variables);
   const deployment = await startSkein(1);
   for (const name of Object.keys(variables)) delete process.env[name];
@@ -54,18 +57,17 @@ async function costOf({ counters, cpuMs }: SkeinDeployment, forMs: number): Prom
   return (1_000 * ((await cpuMs()) - beforeMs)) / calls;
 }
 
-async function ratioOf(variables: Readonly<Record<string, string>>): Promise<number> {
-  const nodes = [await startWith(variables), await startWith({ OTEL_SDK_DISABLED: 'true' })];
+/** Returns the CPU time per call of the first node, divided by that of the second. */
+async function ratioOf(first: Variables, second: Variables): Promise<number> {
+  const nodes = [await startWith(first), await startWith(second)];
   const costsIn = (forMs: number) => Promise.all(nodes.map((node) => costOf(node, forMs)));
   try {
     await costsIn(WARM_UP_MS);
     const ratios: number[] = [];
     for (let round = 1; round <= rounds; round++) {
-      const [traced = 0, untraced = 0] = await costsIn(ROUND_MS);
-      print(
-        `  Round ${round} of ${rounds}: ${traced.toFixed(0)} and ${untraced.toFixed(0)} µs per call`,
-      );
-      ratios.push(traced / untraced);
+      const [one = 0, other = 0] = await costsIn(ROUND_MS);
+      print(`  Round ${round} of ${rounds}: ${one.toFixed(0)} and ${other.toFixed(0)} µs per call`);
+      ratios.push(one / other);
     }
     return median(ratios);
   } finally {
@@ -73,7 +75,13 @@ async function ratioOf(variables: Readonly<Record<string, string>>): Promise<num
   }
 }
 
-for (const [name, variables] of Object.entries(SETTINGS))
-  print(`${name}: ${(await ratioOf(variables)).toFixed(3)} times the CPU time of no tracing`);
+for (const [name, variables] of Object.entries(SETTINGS)) {
+  const asFirst = await ratioOf(variables, UNTRACED);
+  const asSecond = 1 / (await ratioOf(UNTRACED, variables));
+  const [mean, ...orders] = [Math.sqrt(asFirst * asSecond), asFirst, asSecond].map((ratio) =>
+    ratio.toFixed(3),
+  );
+  print(`${name}: ${mean} times the CPU time of no tracing (${orders.join(' and ')})`);
+}
 collector.closeAllConnections();
 collector.close();

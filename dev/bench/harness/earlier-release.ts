@@ -6,7 +6,7 @@ import { cachePath } from '../../../bin/cache-folder.js';
 import { root } from '../../run.ts';
 
 /** It lies outside this checkout, whose tools would find its sources and configuration. */
-function checkoutOf(commit: string): string {
+export function checkoutOf(commit: string): string {
   const folder = cachePath('checkouts');
   if (folder === undefined) throw new Error('there is no cache folder; set XDG_CACHE_HOME');
   return join(folder, commit);

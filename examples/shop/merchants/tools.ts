@@ -23,10 +23,11 @@ export const merchantTools = {
     },
   },
 
-  /** Merchants call this tool, so it validates its input and takes the merchant from the run. */
+  /** Merchants call this tool, so it validates its input, takes the merchant from the run, and hides its errors. */
   tagOrder: {
     description: 'Adds a tag to one of your orders.',
     isPublic: true,
+    showError: false,
     effects: 'idempotent',
     input: Tag,
     run: async ({ order, tag }: z.infer<typeof Tag>, { tenant }: ToolContext) => {

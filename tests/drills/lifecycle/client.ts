@@ -6,13 +6,13 @@ import type { ExecuteRequest } from '../../../runs/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import type { Fleet } from './fleet.ts';
 import { type History, isOpen, nameOf, type Report, type Request } from './history.ts';
-import { traceIdOfJob } from './scenario.ts';
+import { SUBSCRIBER, traceIdOfJob } from './scenario.ts';
 
 type Subject = Pick<Request, 'kind' | 'job' | 'signal'>;
 export type Trace = (what: string, details?: unknown) => void;
 
 const READ_MS = 5_000;
-const GRANTS = { actor: { kinds: ['wallet'] } };
+const GRANTS = { actor: { kinds: ['wallet', 'till'] } };
 
 export class Client {
   /** The jobs whose start was acknowledged, and the inboxes that have been seen. */
@@ -66,7 +66,7 @@ export class Client {
   async #read(node: SkeinNode, which: 'changed' | 'unfinished'): Promise<boolean> {
     const listed = await node.query({ kind: 'runs', limit: 1_000, order: 'oldest' });
     if (!listed.ok) return false;
-    for (const run of listed.value) {
+    for (const run of listed.value.filter(({ plan }) => plan !== SUBSCRIBER)) {
       const known = this.#history.reports.get(run.runId);
       const isSame = known?.run.changedAtMs === run.changedAtMs && known.run.state === run.state;
       if (isSame && !(which === 'unfinished' && isOpen(known))) continue;

@@ -11,6 +11,7 @@ export class Draws {
   readonly #random: Random;
   #steps: Step['kind'][];
   #jobs = 0;
+  #work = 0;
 
   constructor(seed: number) {
     this.#random = seededRandom(`lifecycle/${seed}`);
@@ -28,6 +29,10 @@ export class Draws {
   avoidActors(): void {
     this.workflows = ['plain'];
     this.#steps = this.#steps.filter((kind) => kind !== 'credit');
+  }
+
+  useTills(): void {
+    this.#steps.push('book');
   }
 
   chance(probability: number): boolean {
@@ -59,6 +64,10 @@ export class Draws {
     return `j${++this.#jobs}`;
   }
 
+  newWorkId(): string {
+    return `w${++this.#work}`;
+  }
+
   newJob(): Job {
     return {
       id: this.newJobId(),
@@ -82,7 +91,7 @@ export class Draws {
   #step(depth: number): Step {
     const kind = this.pick(this.#steps);
     if (kind === 'signal' || kind === 'mail' || kind === 'patch') return { kind };
-    if (kind === 'credit' || kind === 'spawn') return { kind };
+    if (kind === 'credit' || kind === 'spawn' || kind === 'book') return { kind };
     if (kind === 'abort' || kind === 'timeout') return { kind, ms: this.pick([10, 500, 3_000]) };
     if (kind === 'sleep') return { kind, ms: this.pick([500, 3_000, 3_000, 45_000]) };
     if (kind === 'parallel' && depth < DEPTH_MAX)

@@ -12,10 +12,13 @@ import { Fleet, SCHEDULE, type StartNode, startNode } from './fleet.ts';
 import { History } from './history.ts';
 import { OPERATIONS } from './operations.ts';
 import type { Releases } from './releases.ts';
+import { healTills, settleTills } from './repairs.ts';
 import { type Violation, violationsIn } from './rules/index.ts';
 import { runsSettle } from './rules/liveness.ts';
-import type { Scenario } from './scenario.ts';
+import { type Scenario, SWEPT_MS } from './scenario.ts';
 import { Services } from './services.ts';
+import { deploySubscribers } from './subscribers.ts';
+import { withSynchronousBrotli } from './synchronous-brotli.ts';
 
 /** What an operation acts on. */
 export interface World {
@@ -49,7 +52,7 @@ export async function execute(
   const time = simulatedTime();
   const { trace, logOf } = tracing(time, print);
   const history = new History(scenario);
-  const services = new Services(time, (call) => {
+  const services = new Services(time, history, (call) => {
     history.calls.push(call);
     trace(`${call.tool} ${call.path}`, call.hasEffect ? call.signal : 'outage');
   });
@@ -57,7 +60,9 @@ export async function execute(
   const fleet = new Fleet({ time, random, history, releases, services, start, logOf });
   const client = new Client(fleet, history, time, trace);
   const world = { fleet, client, services, history, time, sleep: (ms) => sleep(time.timers, ms) };
-  const problem = await drive(time, play(world, trace), SCENARIO_MS_MAX);
+  const problem = await withSynchronousBrotli(() =>
+    drive(time, play(world, releases, trace), SCENARIO_MS_MAX),
+  );
   fleet.killAll();
   // The garbage of a scenario is released only in a turn of the real event loop.
   await setImmediate();
@@ -65,8 +70,10 @@ export async function execute(
   return { history, violations };
 }
 
-async function play(world: World, trace: Trace): Promise<void> {
+async function play(world: World, { subscribers }: Releases, trace: Trace): Promise<void> {
+  const { hasTills, hasSubscribers } = world.history.scenario;
   await world.fleet.recovered;
+  if (hasSubscribers) await deploySubscribers(world, subscribers);
   // A failure to restart a node also reaches the operations, which report it.
   keepObserving(world).catch(() => undefined);
   for (const { kind, ...args } of world.history.scenario.operations) {
@@ -75,10 +82,22 @@ async function play(world: World, trace: Trace): Promise<void> {
   }
   trace('> heal');
   await heal(world);
+  if (hasTills) await healTills(world);
   await settle(world);
-  if (!world.history.requests.some(({ kind }) => kind === 'update')) return;
-  await OPERATIONS['repeat updates'].apply(world, {});
-  await settle(world);
+  if (world.history.requests.some(({ kind }) => kind === 'update')) {
+    await OPERATIONS['repeat updates'].apply(world, {});
+    await settle(world);
+  }
+  if (hasTills) await settleTills(world);
+  if (hasSubscribers) await awaitSweeps(world);
+}
+
+/** Waits until every failure has been swept. A handler that a sweep starts fails too, which may need another. */
+async function awaitSweeps({ history, sleep }: World): Promise<void> {
+  if (history.failures.length + history.listed.length === 0) return;
+  const { length } = history.events;
+  await sleep(SWEPT_MS);
+  if (history.events.length > length) await sleep(SWEPT_MS);
 }
 
 async function keepObserving(world: World): Promise<never> {

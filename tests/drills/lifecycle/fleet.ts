@@ -41,7 +41,7 @@ export interface FleetParts {
     readonly scenario: Pick<Scenario, 'members'> & Partial<Scenario>;
   };
   readonly releases: Pick<Releases, 'packagesOf' | 'sandbox'> & Pick<Machine, 'hosted'>;
-  readonly services: Pick<Services, 'toolsOf'>;
+  readonly services: Pick<Services, 'toolsOf'> & Partial<Pick<Services, 'actorsOf'>>;
   readonly start: StartNode;
   readonly logOf: (node: string) => Log;
 }
@@ -201,7 +201,8 @@ export class Fleet {
       log: logOf(id),
     });
     const node = await start(options, ports);
-    valueIn(await node.actors.register(wallet));
+    for (const actor of [wallet, ...(services.actorsOf?.(life) ?? [])])
+      valueIn(await node.actors.register(actor));
     replica.node = node;
     if (deployment.hasInvoice)
       history.invoiceSinceMs = Math.min(history.invoiceSinceMs, time.clock.wallMs());

@@ -14,7 +14,11 @@ export function generateScenario(seed: number): Scenario {
   const mayRestart = members > 0 || draws.chance(0.4);
   const hasActors = members > 0 || !mayRestart;
   if (!hasActors) draws.avoidActors();
-  const kinds = [...new Set(['start', 'wait', ...draws.some(Object.keys(OPERATIONS))])]
+  const hasTills = hasActors && draws.chance(0.4);
+  if (hasTills) draws.useTills();
+  const always = ['start', 'wait', ...(hasTills ? ['remind', 'send'] : [])];
+  const kinds = [...new Set([...always, ...draws.some(Object.keys(OPERATIONS))])]
+    .filter((kind) => hasTills || !OPERATIONS[kind].needsTills)
     .filter((kind) => mayRestart || !OPERATIONS[kind].restartsNode)
     .flatMap((kind) => Array<string>(OPERATIONS[kind].weight).fill(kind));
   const operation = (kind: string) => ({ kind, ...OPERATIONS[kind].draw(draws) });
@@ -26,9 +30,14 @@ export function generateScenario(seed: number): Scenario {
     keep: { succeededMs, failedMs: draws.pick([succeededMs, LONG_MS]) },
     ...(hasActors &&
       draws.chance(0.1) && { scheduledRunMs: draws.pick([5_000, 130_000, 190_000]) }),
-    operations: [operation('start'), ...draws.list(8, 24, () => operation(draws.pick(kinds)))],
+    operations: [
+      operation('start'),
+      ...draws.list(8, hasTills ? 36 : 24, () => operation(draws.pick(kinds))),
+    ],
   };
   if (hasActors && draws.chance(0.5)) scenario.limitsShip = true;
+  if (hasTills) scenario.hasTills = true;
+  if (hasActors && draws.chance(hasTills ? 0.7 : 0.3)) scenario.hasSubscribers = true;
   if (scenario.scheduledRunMs) {
     const period = { kind: 'wait', ms: SCHEDULE_PERIOD_MS };
     scenario.operations = [period, ...scenario.operations, period, period];

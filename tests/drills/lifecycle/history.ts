@@ -1,5 +1,11 @@
 /** What clients, tools and operators saw during a scenario. The rules read nothing else. */
-import type { SkeinError } from '../../../contracts/index.ts';
+import type {
+  ActorFailingEvent,
+  ActorRepair,
+  FailingWork,
+  RunFailedEvent,
+  SkeinError,
+} from '../../../contracts/index.ts';
 import type { RunReport } from '../../../runs/index.ts';
 import { type Job, rootOf, type Scenario } from './scenario.ts';
 
@@ -15,6 +21,7 @@ export interface Call extends Period {
   runId: string;
   readonly idempotencyKey: string;
   readonly attempt: number;
+  readonly callerContext?: Readonly<Record<string, string>>;
   /** False during an outage. */
   readonly hasEffect: boolean;
   /** The first call of each run reports when its code started. */
@@ -30,6 +37,8 @@ export interface Call extends Period {
   readonly hasNoted?: boolean;
   /** The reply that the code has got from the actor. */
   readonly balance?: number;
+  /** The code has got the reply of a till. */
+  readonly isBooked?: true;
   /** The job for which the code has started an independent run. */
   readonly spawned?: string;
 }
@@ -50,6 +59,32 @@ export interface Request extends Period {
 export interface Downtime extends Period {
   readonly kind: 'crash' | 'close' | 'drain' | 'election';
 }
+
+/** An attempt of a till at a piece of work. */
+export interface Turn {
+  readonly key: string;
+  readonly work: string;
+  /** The number of the replaced state that it has found. */
+  readonly epoch: number;
+  readonly atMs: number;
+}
+
+/** An operator's request for a till. If it is not `ok`, an earlier attempt of it may have taken effect. */
+export interface Repair extends Period {
+  readonly action: ActorRepair['action'];
+  readonly key: string;
+  readonly work?: string | undefined;
+  readonly state?: { readonly epoch: number };
+  readonly ok: boolean;
+}
+
+export type ListedWork = FailingWork & { readonly work: string | undefined };
+
+/** A failure event, with the run that has handled it. */
+export type HandledEvent = Partial<RunFailedEvent & ActorFailingEvent> & {
+  readonly name: string;
+  readonly handler: string;
+};
 
 export type Report = RunReport & { readonly input: Job };
 
@@ -75,6 +110,16 @@ export class History {
   readonly reports = new Map<string, Report>();
   /** The report of each failure, including those that were retried. */
   readonly failures: Report[] = [];
+  readonly turns: Turn[] = [];
+  readonly repairs: Repair[] = [];
+  /** The reminders and durable messages that a till has acknowledged. */
+  readonly accepted: string[] = [];
+  /** Every entry of every list of failing work. */
+  readonly listed: ListedWork[] = [];
+  /** How often each piece of work has taken effect in the end. */
+  readonly booked = new Map<string, number>();
+  /** Each run of a subscriber has one entry. */
+  readonly events: HandledEvent[] = [];
   /** The time at which each release was first deployed. */
   readonly deployedAtMs = new Map<number, number>();
   /** The time at which the first node with the tool `invoice` was ready. */
@@ -124,6 +169,16 @@ export class History {
   inboxOf(mail: string): string {
     const request = this.requests.find(({ job, error }) => job === mail && !error);
     return this.calls.find(({ mailed }) => mailed === mail)?.inbox ?? (request?.reply as string);
+  }
+
+  /** Returns the work that a till has accepted, and that has neither taken effect nor been discarded. */
+  missingWork(): string[] {
+    const calls = this.calls.flatMap(({ path, isBooked }) => (isBooked ? path : []));
+    return [...this.accepted, ...calls].filter(
+      (id) =>
+        !this.booked.has(id) &&
+        !this.repairs.some(({ action, work }) => action === 'discard' && work === id),
+    );
   }
 
   callsOf({ run }: Report): Call[] {

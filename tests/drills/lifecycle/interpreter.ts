@@ -72,6 +72,11 @@ export async function interpret(ctx: WorkflowContext, job: Job, release: number)
         return ctx.call('record', { path, message: await ctx.signal('mail') });
       case 'credit':
         return ctx.call('record', { path, balance: await ctx.actor('wallet', 'shared').credit() });
+      case 'book':
+        return ctx.call('record', {
+          path,
+          isBooked: await ctx.actor('till', key).book({ id: path }),
+        });
       case 'spawn':
         return spawn(ctx, path);
       case 'patch':

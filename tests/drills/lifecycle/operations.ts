@@ -4,13 +4,16 @@ import type { Draws } from './draws.ts';
 import type { World } from './execution.ts';
 import { isOpen } from './history.ts';
 import { limitsOf, RELEASES } from './releases.ts';
+import { REPAIR_OPERATIONS } from './repairs.ts';
 import { reuseId } from './reuse.ts';
 import { rootOf } from './scenario.ts';
+import { hasLabel, labelsOfJob, throughJob } from './through-job.ts';
 
 export interface OperationType<Args = object> {
   /** How often it is drawn, relative to the others. */
   readonly weight: number;
   readonly restartsNode?: true;
+  readonly needsTills?: true;
   readonly draw: (draws: Draws) => Args;
   /** It must be valid in any state, because shrinking removes the operations before it. */
   readonly apply: (world: World, args: Args) => unknown;
@@ -54,7 +57,15 @@ export const OPERATIONS = {
           !limitsOf(workflow).debounce && { startByMs: time.clock.wallMs() + startWithinMs };
         await client.start(
           { kind: 'start', job: job.id },
-          { target, tenant, input: { ...job, ...deadline }, idempotencyKey: job.id, ...deadline },
+          {
+            target,
+            tenant,
+            input: { ...job, ...deadline },
+            idempotencyKey: job.id,
+            labels: labelsOfJob(job.id),
+            context: { job: job.id },
+            ...deadline,
+          },
         );
       }
     },
@@ -87,11 +98,19 @@ export const OPERATIONS = {
   signal: define({
     weight: 4,
     draw: (draws) => ({ ...someJobs(draws), signal: draws.pick(['s1', 's1', 's2', 's3']) }),
-    apply: async ({ client }, { jobs, signal }) => {
-      for (const job of jobs)
-        await client.control({ kind: 'signal', job, signal }, (runs, id) =>
-          runs.signal(id, 'go', { by, value: signal, idempotencyKey: `${job}/${signal}` }),
+    apply: async (world, { jobs, signal }) => {
+      for (const job of jobs) {
+        const key = `${job}/${signal}`;
+        await world.client.control({ kind: 'signal', job, signal }, (runs, id) =>
+          signal === 's3' && hasLabel(world, job)
+            ? throughJob(world, job, {
+                action: 'signal',
+                signal: { name: 'go', value: signal },
+                runKey: key,
+              })
+            : runs.signal(id, 'go', { by, value: signal, idempotencyKey: key }),
         );
+      }
     },
   }),
   deposit: define({
@@ -225,7 +244,8 @@ export const OPERATIONS = {
   'recover and retry': define({
     weight: 2,
     draw: (draws) => ({ afterMs: draws.pick([0, 2_000, 10_000]) }),
-    apply: async ({ client, history, services, sleep }, { afterMs }) => {
+    apply: async (world, { afterMs }) => {
+      const { client, history, services, sleep } = world;
       await sleep(afterMs);
       services.isDown = false;
       if (!(await client.observe())) return;
@@ -236,7 +256,11 @@ export const OPERATIONS = {
         );
         const { run } = history.latest(job) ?? {};
         if (run?.state === 'failed' && !isInDoubt)
-          await client.control({ kind: 'retry', job }, (runs) => runs.retry(run.runId, { by }));
+          await client.control({ kind: 'retry', job }, (runs) =>
+            afterMs === 10_000 && hasLabel(world, job) && run.code !== 'RUN_CANCELLED'
+              ? throughJob(world, job, { action: 'retry' })
+              : runs.retry(run.runId, { by }),
+          );
       }
     },
   }),
@@ -296,4 +320,5 @@ export const OPERATIONS = {
     apply: ({ fleet }, { node, ms, release, hasInvoice }) =>
       fleet.takeDown(node, 'close', ms, { release, hasInvoice }),
   }),
+  ...REPAIR_OPERATIONS,
 };

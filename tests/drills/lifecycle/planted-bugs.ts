@@ -1,6 +1,8 @@
 /** For each rule, a node with a bug that violates it, and a small scenario that shows the bug. */
-import { failure, success, valueIn } from '../../../contracts/index.ts';
+import { type ActorRepair, failure, success, valueIn } from '../../../contracts/index.ts';
+import type { AcceptedEvent } from '../../../runs/index.ts';
 import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
+import type { NodeTriggers } from '../../../runtime/triggers/node-triggers.ts';
 import { type StartNode, startNode } from './fleet.ts';
 import type { Report } from './history.ts';
 import type { Job, Operation, Scenario, Step } from './scenario.ts';
@@ -70,9 +72,10 @@ const swallowsMessages = withOptions(({ tools }) => {
   const run = (input, ctx) => (input.message ? null : tools.record.run(input, ctx));
   return { tools: { ...tools, record: { ...tools.record, run } } };
 });
-/** Runs of data format 5 have neither a nonce nor a seed, so only the run ID identifies their calls. */
+const dropsContexts = withRequests({ context: undefined });
+/** Runs of data format 5 have neither a nonce nor a seed, so only the run ID identifies their calls. They cannot have a context. */
 const omitsNonces: StartNode = (options, ports) =>
-  startNode(options, {
+  dropsContexts(options, {
     ...ports,
     openStores: async (...args) =>
       success({ ...valueIn(await ports.openStores(...args)), activeFormat: () => 5 }),
@@ -82,6 +85,30 @@ const dropsLimit = (limit: string): StartNode =>
     tools: { ...tools, ship: { ...tools.ship, [limit]: undefined } },
   }));
 const acknowledge = async () => success(undefined);
+/** Applies another action in place of a repair, or only acknowledges it. */
+const mistakes = (action: ActorRepair['action'], instead?: ActorRepair['action']): StartNode =>
+  withNode(({ actorRepairs }) => ({
+    actorRepairs: {
+      failing: (...args) => actorRepairs.failing(...args),
+      repair: async (viewer, actor, repair, by) => {
+        if (repair.action !== action) return actorRepairs.repair(viewer, actor, repair, by);
+        if (instead) await actorRepairs.repair(viewer, actor, { ...repair, action: instead }, by);
+        return success({ changed: 1 });
+      },
+    },
+  }));
+/** Changes each failure event, or drops it. */
+const publishing = (change: (event: AcceptedEvent) => AcceptedEvent | false): StartNode =>
+  withNode(({ triggers }) => {
+    const { events } = triggers as NodeTriggers;
+    const publish = events.publishChecked.bind(events);
+    events.publishChecked = async (tenant, event) => {
+      const changed = change(event);
+      return changed && publish(tenant, changed);
+    };
+    return {};
+  });
+let eventIds = 0;
 
 const CHARGE: Step = { kind: 'call', tool: 'charge', ms: 2_000 };
 const SHIP: Step = { kind: 'call', tool: 'ship', ms: 300 };
@@ -95,6 +122,17 @@ const LISTEN = {
   jobs: [{ id: 'j1', key: 'a', rounds: [[AWAIT]], hasHandlers: true }],
 };
 const DEPLOY = { kind: 'deploy', node: 0, ms: 100, release: 2, hasInvoice: true };
+
+const TILLS = { hasTills: true };
+const SUBSCRIBED = { hasSubscribers: true };
+const SEND = { kind: 'send', key: 'a', work: [{ id: 'w1' }] };
+/** The reminder has failed five times, and its next attempt is more than 10 s away. */
+const STUCK = [
+  { kind: 'remind', key: 'a', work: [{ id: 'w1', isPoison: true }], ms: 0 },
+  { kind: 'wait', ms: 18_000 },
+];
+const RETRY = [...STUCK, { kind: 'retry work', key: 'a', at: 0 }, { kind: 'wait', ms: 6_000 }];
+const FAIL = [{ kind: 'outage' }, starting('plain', 1, CHARGE), { kind: 'wait', ms: 3_000 }];
 
 function starting(workflow: string, count: number, ...steps: Step[]): Operation {
   const jobs = Array.from({ length: count }, (_, at) => ({
@@ -196,7 +234,45 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
     { kind: 'reuse ID', after: 'erasure', job: 'j2' },
   ]),
   runsStayInTheirTrace: bug(withRequests({ callerTrace: undefined }), [starting('plain', 1)]),
+  callsKeepTheirContext: bug(dropsContexts, [starting('plain', 1)]),
   schedulesWait: bug(skipsOverlaps, [{ kind: 'wait', ms: 270_000 }], { scheduledRunMs: 130_000 }),
+  pausedActorsTakeNoTurns: bug(
+    mistakes('pause'),
+    [{ kind: 'pause actor', key: 'a' }, WAIT, SEND, WAIT],
+    TILLS,
+  ),
+  actorWorkTakesEffectOnce: bug(mistakes('retry', 'discard'), RETRY, TILLS),
+  discardedWorkEnds: bug(
+    mistakes('discard'),
+    [...STUCK, { kind: 'discard work', key: 'a', at: 0 }],
+    TILLS,
+  ),
+  retriedWorkSkipsItsBackoff: bug(mistakes('retry'), RETRY, TILLS),
+  replacedStatesHold: bug(
+    mistakes('replaceState'),
+    [{ kind: 'replace state', key: 'a' }, WAIT, SEND],
+    TILLS,
+  ),
+  failedRunsPublishOnce: bug(
+    publishing((event) => ({ ...event, id: `${event.id}-${++eventIds}` })),
+    FAIL,
+    SUBSCRIBED,
+  ),
+  stuckWorkPublishesOnce: bug(
+    publishing(() => false),
+    STUCK,
+    { ...TILLS, ...SUBSCRIBED },
+  ),
+  handlersDoNotLoop: bug(
+    publishing(({ callerTrace: _, ...event }) => event),
+    FAIL,
+    SUBSCRIBED,
+  ),
+  thePlatformHearsOfHandlers: bug(
+    publishing((event) => !event.payload.causedByHandler && event),
+    FAIL,
+    SUBSCRIBED,
+  ),
   runsSettle: bug(
     withRuns(() => ({ resume: acknowledge })),
     [starting('plain', 1, AWAIT), { kind: 'pause', job: 'j1' }],

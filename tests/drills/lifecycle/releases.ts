@@ -5,6 +5,8 @@ import { type SkillPackage, valueIn } from '../../../contracts/index.ts';
 import { loadSkillPackage, packageOf } from '../../../skills/index.ts';
 import { workflowFiles } from '../../support/workflows.ts';
 import { ReusedContexts } from '../workflows/reused-contexts.ts';
+import { SUBSCRIBER } from './scenario.ts';
+import { buildSubscribers, SUBSCRIBER_SOURCE, type Subscribers } from './subscribers.ts';
 
 export const RELEASES = [1, 2];
 export const WORKFLOWS = ['plain', 'limited', 'rated', 'debounced', 'combined'] as const;
@@ -34,7 +36,7 @@ function definitionOf(name: WorkflowName, release: number): string {
   );
   return `export const ${name} = workflow('${name}', (ctx, job) => interpret(ctx, job, ${release}), {
       version: '${release}.0.0',
-      capabilities: { actor: { kinds: ['wallet'] } },
+      capabilities: { actor: { kinds: ['wallet', 'till'] } },
       priority: (job) => job.priority ?? 0,
       ${limits.join('\n')}
     });`;
@@ -59,6 +61,7 @@ function packageFor(name: WorkflowName, { manifest }: SkillPackage): SkillPackag
 export interface Releases {
   readonly packagesOf: (release: number) => SkillPackage[];
   readonly sandbox: WorkflowSandbox;
+  readonly subscribers: Subscribers;
   /** Frees the contexts that an earlier scenario has left open. */
   readonly reset: () => void;
 }
@@ -75,13 +78,21 @@ export async function buildReleases(): Promise<Releases> {
       const file = files.write(`release-${release}.ts`, sourceOf(release));
       built.set(`${release}.0.0`, new ReusedContexts(valueIn(await loadSkillPackage(file))));
     }
+    const subscriber = files.write('subscriber.ts', SUBSCRIBER_SOURCE);
+    built.set(SUBSCRIBER, new ReusedContexts(valueIn(await loadSkillPackage(subscriber))));
   } finally {
     files.remove();
   }
   return {
     packagesOf: (release) =>
       WORKFLOWS.map((name) => packageFor(name, built.get(`${release}.0.0`).skill)),
-    sandbox: { open: (program) => built.get(program.skill.manifest.version).open(program) },
+    sandbox: {
+      open: (program) => {
+        const { name, version } = program.skill.manifest;
+        return (built.get(name) ?? built.get(version)).open(program);
+      },
+    },
+    subscribers: await buildSubscribers(),
     reset: () => {
       for (const contexts of built.values()) contexts.reset();
     },

@@ -1,7 +1,9 @@
 /** Frees the ID of a finished job, and starts the same steps under it as a new job. */
+
 import type { World } from './execution.ts';
 import { isOpen, type Report } from './history.ts';
 import { type Deletion, type Job, rootOf } from './scenario.ts';
+import { labelsOfJob } from './through-job.ts';
 
 const POLL_MS = 2_000;
 const FINISH_MS = 10_000;
@@ -76,5 +78,8 @@ export async function reuseId(world: World, wanted: Deletion, id: string): Promi
   // A later request for the first job would reach the second.
   client.started.delete(first.input.id);
   const input: Job = { ...request.input, id, reuses: { job: first.input.id, after } };
-  await client.start({ kind: 'start', job: id }, { ...request, input });
+  await client.start(
+    { kind: 'start', job: id },
+    { ...request, input, labels: labelsOfJob(id), context: { job: id } },
+  );
 }

@@ -13,6 +13,8 @@ export type Step =
   | { kind: 'mail' | 'receive' }
   /** `credit` calls an actor, and `spawn` starts an independent run. */
   | { kind: 'credit' | 'spawn' }
+  /** A call of an actor that an operator may have paused. */
+  | { kind: 'book' }
   /** A call that only release 2 makes. */
   | { kind: 'patch' }
   /** A sleep that is aborted, or a child that times out. */
@@ -68,6 +70,10 @@ export interface Scenario {
   hasInvoice: boolean;
   /** Whether the tool `ship` has `SHIP_LIMITS`, and an operator may pause it. */
   limitsShip?: boolean;
+  /** Whether the nodes host the actor `till`, which operators repair. */
+  hasTills?: boolean;
+  /** Whether `REPAIRED_TENANT` and the platform subscribe to failure events. */
+  hasSubscribers?: boolean;
   keep: { succeededMs: number; failedMs: number };
   /** If set, a schedule starts runs that take this long. */
   scheduledRunMs?: number;
@@ -75,6 +81,13 @@ export interface Scenario {
 }
 
 export const SHIP_LIMITS = { concurrency: { limit: 1 }, rateLimit: { limit: 2, per: 4_000 } };
+
+export const TENANTS = ['acme', 'globex'];
+export const REPAIRED_TENANT = 'acme';
+/** The workflow that handles failure events. */
+export const SUBSCRIBER = 'watch';
+/** The event of a failed run follows within this time, even if its node has crashed. */
+export const SWEPT_MS = 150_000;
 
 export const SCHEDULE_PERIOD_MS = 120_000;
 

@@ -2,8 +2,9 @@
 import type { SimulatedLife, SimulatedTime } from '../../../chaos/environment/index.ts';
 import { sleep } from '../../../contracts/index.ts';
 import type { ToolContext, Tools } from '../../../entry/workflow.ts';
-import type { Call } from './history.ts';
+import type { Call, HandledEvent, History } from './history.ts';
 import { type Deployment, SHIP_LIMITS } from './scenario.ts';
+import { tillOf } from './till.ts';
 
 type Input = Pick<Call, 'path' | 'signal' | 'startedAtMs'> & { readonly ms?: number };
 
@@ -16,9 +17,11 @@ export function outageTimeIn(message: string | null): number | undefined {
 export class Services {
   isDown = false;
   readonly #time: SimulatedTime;
+  readonly #history: History;
   readonly #onCall: (call: Call) => void;
 
-  constructor(time: SimulatedTime, onCall: (call: Call) => void) {
+  constructor(time: SimulatedTime, history: History, onCall: (call: Call) => void) {
+    this.#history = history;
     this.#time = time;
     this.#onCall = onCall;
   }
@@ -38,7 +41,19 @@ export class Services {
       ship: { effects: 'idempotent', run: run('ship'), ...(limitsShip && SHIP_LIMITS) },
       charge: run('charge'),
       ...(hasInvoice && { invoice: run('invoice') }),
+      notify: { effects: 'idempotent', run: (event: HandledEvent) => this.#notify(event) },
     };
+  }
+
+  /** Returns the actors that a node hosts beside `wallet`. */
+  actorsOf(life: SimulatedLife) {
+    return this.#history.scenario.hasTills ? [tillOf(this.#history, this.#time, life)] : [];
+  }
+
+  #notify(event: HandledEvent): null {
+    const { events } = this.#history;
+    if (!events.some(({ handler }) => handler === event.handler)) events.push(event);
+    return null;
   }
 
   async #serve(tool: string, { ms = 0, ...input }: Input, ctx: ToolContext, life: SimulatedLife) {
@@ -52,6 +67,7 @@ export class Services {
       runId,
       idempotencyKey,
       attempt,
+      callerContext: ctx.callerContext,
       hasEffect,
       fromMs,
       untilMs: fromMs + ms,

@@ -136,6 +136,10 @@ withNats.it(
     );
     expect(await runner.actors()).toEqual([{ skill: 'door', key: 'k' }]);
     expect((await skeinInProcess(['actors', 'ls'], second)).stdout).toMatch(/door +default +k/);
+    const { name } = other.members.names().find(({ node }) => node === host.id);
+    expect(name).not.toBe(host.id);
+    const shown = await skeinInProcess(['actors', 'show', 'door', 'k'], second);
+    expect(shown.stdout).toContain(`active on ${name}\n`);
     expect((await runner.failedTurns()).causes).toMatchObject([
       { kind: 'door', version: null, at: expect.stringMatching(/^failed-turns\.full\.test\.ts:/) },
     ]);

@@ -10,6 +10,7 @@ import { type App, connect } from '../../../entry/app.ts';
 import { SkeinClient } from '../../../entry/client.ts';
 import { realPorts } from '../../../host/index.ts';
 import { FAILING_SHOP } from '../../support/failing-shop.ts';
+import { TILL } from '../../support/stuck-actors.ts';
 import { openBrowser, withChromium } from '../../support/with-chromium.ts';
 
 withChromium('the console', () => {
@@ -60,6 +61,42 @@ withChromium('the console', () => {
     await (await open(keys.operator, `#/runs/${run.id}`)).getByText('RUN_NOT_FOUND').waitFor();
     const operator = new SkeinClient({ url: app.url, key: keys.operator });
     await expect(operator.tenantOfRun(run.id)).rejects.toThrow('ROLE_MISSING');
+  });
+
+  it("repairs an actor on its page, with a customer's key", async () => {
+    await app.tenant('shop').configure({});
+    await app.tenant('shop').deploy({ files: TILL });
+    const key = keyOf('shop', 'runner');
+    const shop = new SkeinClient({ url: app.url, key });
+    await shop.ask('till', 'a', 'jam');
+    await shop.ask('till', 'a', 'later', { name: 'close', afterMs: 0 });
+    await shop.ask('till', 'z', 'forward', { to: 'a', entry: 1 });
+    const page = await open(key, '#/actors/till/key/a');
+    const card = (name: string) => page.getByRole('region', { name, exact: true });
+    const click = (within: string, name: string) =>
+      card(within).getByRole('button', { name }).click();
+    await card('reminders').getByText('the till is jammed').waitFor();
+    const reader = await open(keyOf('shop', 'reader'), '#/actors/till/key/a');
+    await reader.getByRole('region', { name: 'failed messages' }).waitFor();
+    const repairs = reader.getByRole('button', { name: /Pause|Retry|Discard|Replace/ });
+    expect(await repairs.allInnerTexts()).toEqual([]);
+    await reader.close();
+    await click('actor', 'Pause');
+    await card('actor').getByText('by runner').waitFor();
+    await click('failed messages', 'Discard …');
+    await click('state', 'Replace state …');
+    await card('state').getByRole('textbox').fill('7');
+    await click('state', 'Replace the state');
+    await card('state').getByText('the state is not an object').waitFor();
+    await click('failed messages', 'Discard this message');
+    await card('failed messages').waitFor({ state: 'detached' });
+    await card('state').getByRole('textbox').fill('{"isBroken":false,"booked":[]}');
+    await click('state', 'Replace the state');
+    await card('state').getByRole('textbox').waitFor({ state: 'detached' });
+    await click('actor', 'Resume');
+    await card('state').getByText('"close"').waitFor();
+    // The next test lists the failures of all tenants.
+    await app.tenant('shop').delete();
   });
 
   it("leads from the failures of all tenants to an actor, and follows the actor's turns", async () => {

@@ -175,7 +175,7 @@ withChromium('the console', () => {
     const load = await node.execute({ target, tenant: 'mixed', input: { name: 'x' }, labels });
     const page = await open(api.keyOf('mixed'));
     await page.getByRole('link', { name: /^Runs 3 / }).waitFor();
-    const plans = page.getByRole('region', { name: 'Busiest workflows and skills' });
+    const plans = page.getByRole('region', { name: 'Busiest workflows' });
     await plans.waitFor();
     expect(await plans.locator('td:first-child').allTextContents()).toEqual([
       'greetings',
@@ -313,39 +313,58 @@ withChromium('the console', () => {
     await client.output(finished);
     await button(page, 'Cancel 3 runs').click();
     const report = page.getByRole('region', { name: 'Bulk action' });
-    await report.getByText('Cancelled 2 of 3 runs. 1 could not be cancelled.').waitFor();
-    expect(await report.getByRole('listitem').allTextContents()).toEqual([
-      expect.stringMatching(`${finished} visits RUN_CONFLICT`),
-    ]);
+    await report.getByText('Cancelled 2 of 2 runs.').waitFor();
+    expect((await client.get(finished)).state).toBe('succeeded');
     await button(page, 'cancelled 2').click();
     await listed(page, [waiting[2], waiting[1]]);
     await page.getByLabel('Select the runs on this page').check();
     await button(page, 'Retry 2 …').click();
     await button(page, 'Retry 2 runs').click();
     await report.getByText('Retried 2 of 2 runs.').waitFor();
-    await button(page, 'waiting 2').waitFor();
+    await button(page, 'waiting 2').click();
+    await button(page, 'Select all 2').click();
+    await button(page, 'Signal 2 …').click();
+    await page.getByLabel('Signal', { exact: true }).fill('unknown');
+    await button(page, 'Signal 2 runs').click();
+    await report.getByText('Signalled 0 of 2 runs. 2 could not be signalled.').waitFor();
+    await report.getByRole('listitem').first().waitFor();
+    expect(await report.getByRole('listitem').allTextContents()).toEqual(
+      waiting.slice(1).map((id) => expect.stringMatching(`${id} ARGUMENT_INVALID.*unknown`)),
+    );
+    await button(page, 'succeeded 2').click({ modifiers: ['Shift'] });
+    await page.getByText('1–4 of 4 runs').waitFor();
 
     const readers = await open(api.keyOf('bulk', 'reader'), '#/runs');
-    await readers.getByRole('columnheader', { name: 'Plan' }).waitFor();
+    await readers.getByRole('columnheader', { name: 'Workflow' }).waitFor();
     await readers.getByText('reader of bulk').waitFor();
     expect(await readers.getByRole('table').getByRole('checkbox').count()).toBe(0);
   });
 
-  it('shows the progress of a bulk action, and stops it', async () => {
+  it('previews a job on a filter, shows its progress after a reload, and stops it', async () => {
     const client = api.clientOf('stop');
-    await Promise.all(Array.from({ length: 6 }, () => startWaiting(client)));
+    await Promise.all(Array.from({ length: 30 }, () => startWaiting(client)));
     const page = await open(api.keyOf('stop'), '#/runs');
-    const held = Promise.withResolvers<void>();
-    await page.route('**/cancel', (route) => held.promise.then(() => route.continue()));
-    await page.getByLabel('Select the runs on this page').check();
-    await button(page, 'Cancel 6 …').click();
-    await button(page, 'Cancel 6 runs').click();
+    await button(page, 'Select all 30').click();
+    await button(page, 'Cancel 30 …').click();
+    await button(page, 'Preview').click();
+    await page.getByText('Preview: cancel would apply to 30 runs.').waitFor();
+    await button(page, 'Cancel 30 …').click();
+    await page.getByLabel('Runs per second').fill('1');
+    await button(page, 'Cancel 30 runs').click();
+    await page.getByText('Cancelling 30 runs').waitFor();
+    await page.reload();
     await page.getByRole('progressbar').waitFor();
     await button(page, 'Stop').click();
-    held.resolve();
-    await page.getByText('Cancelled 4 of 6 runs. Stopped with 2 remaining.').waitFor();
-    await page.getByText('2 runs selected').waitFor();
-    expect((await client.statistics()).total.states).toMatchObject({ cancelled: 4, waiting: 2 });
+    await page.getByText('Earlier actions on many runs').click();
+    await page
+      .getByText(/^Cancelled \d+ of 30 runs. Stopped with \d+ remaining./)
+      .first()
+      .waitFor();
+    const [{ runs }] = await client.jobs();
+    expect((await client.statistics()).total.states).toMatchObject({
+      cancelled: runs.done,
+      waiting: runs.pending,
+    });
   });
 
   it('pauses, resumes and runs a schedule, and lists its runs', async () => {

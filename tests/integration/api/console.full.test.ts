@@ -147,8 +147,10 @@ withChromium('the console', () => {
     await page.getByRole('link', { name: 'View trace' }).click();
     await page.getByRole('button', { name: 'waiting for the signal visitor' }).click();
     await page.locator('[aria-pressed=true]', { hasText: 'waited for the signal' }).waitFor();
-    await page.getByText('Include actor messages').click();
-    await page.getByRole('cell', { name: 'mailbox wait' }).waitFor();
+    // A customer's key is not offered the internal spans.
+    const { page: operators } = await open(keyOf('operator'), new URL(page.url()).hash);
+    await operators.getByText('Include actor messages').click();
+    await operators.getByRole('cell', { name: 'mailbox wait' }).waitFor();
     expect(browserErrors).toEqual([]);
   });
 

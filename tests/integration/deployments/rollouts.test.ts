@@ -156,7 +156,7 @@ test('a removed handler still serves its reminders and its runs, but no client',
   const mistaken = await acme.start('order', 'ada');
   await Promise.all([run.signal('paid'), mistaken.signal('paid')]);
   expect(await run.result()).toBe('v1');
-  await expect(mistaken.result()).rejects.toThrow('no handler for message add');
+  await expect(mistaken.result()).rejects.toThrow('has no method add');
 });
 
 test('a schema that a deploy tightens refuses the calls of new runs only', async () => {

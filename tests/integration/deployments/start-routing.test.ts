@@ -197,6 +197,9 @@ test('a run that waits for a version of an actor says so, and a failing reminder
   await until('the reason is shown', async () =>
     /bill .*\n.*no card/.test(await skein('actors', 'show', 'cart', 'ada')),
   );
+  const shown = await skein('actors', 'show', 'cart', 'ada');
+  expect(shown).toMatch(/bill +due \S+, retry \S+Z, failures/);
+  expect(shown).not.toContain('SkeinTenants');
 });
 
 test('the calls and reminders of an actor finish after a workflow has taken its name', async () => {

@@ -142,6 +142,12 @@ const OBJECTIVES: readonly (readonly [alert: string, flag: string, budget: numbe
       'skein_actor_turns_total{outcome="rejected"}',
     ),
   ],
+  [
+    'SkeinActorTurns',
+    '--turn-objective',
+    100,
+    outcomes('skein_actor_turns_total{outcome="ok"}', 'skein_actor_turns_total{outcome="refused"}'),
+  ],
 ];
 
 it.each(OBJECTIVES)(

@@ -2,6 +2,8 @@
  * The modes of the commands that are not in `job-modes.ts`, and a value for every flag. A line that starts with `!` would change the
  * node, which therefore does not get its requests. Words in capitals stand for IDs and files.
  */
+import { targetOptions } from '../../../cli/observe/slo-flags.ts';
+
 export const MODES = `
 run hello --input {"name":"Ada"}
 run hello --input {"name":"Ada"} --detach
@@ -24,6 +26,12 @@ runs check WORKFLOW
 ! runs upgrade --workflow refund
 ! runs retry FAILED
 ! runs retry --since 1h
+! runs cancel --workflow refund
+! runs pause --workflow refund
+! runs resume --workflow refund
+! runs signal --workflow refund --name go
+runs --count
+runs jobs
 plan hello
 simulate PLAN --input {"name":"Ada"}
 schedules
@@ -45,6 +53,7 @@ workflows deployments
 ! workflows deployments main --withdraw 000000000000
 workflows pack WORKFLOW
 ! workflows add WORKFLOW
+! workflows deploy WORKFLOWS
 skills init greeter
 skills types SKILL
 skills pack SKILL
@@ -68,6 +77,12 @@ describe-skill hello
 actors ls
 actors ls room
 actors show room first
+actors failing
+! actors retry room first
+! actors discard room first --reminder close
+! actors pause room first
+! actors resume room first
+! actors set-state room first {}
 status
 status node-1
 members
@@ -155,7 +170,11 @@ export const VALUES = {
   '--as': 'grace',
   '--call': 'kv.set',
   '--cursor': '1_run-0000000000000000',
+  '--deployment': 'shop@000000000000',
   '--each': 'INPUTS',
+  '--ended-since': '2999-01-01',
+  '--ended-until': '2001-01-01',
+  '--error-code': 'NONE',
   '--faults': 'none',
   '--for': '9s',
   '--input': '{"name":"Grace","title":"Dr"}',
@@ -164,10 +183,12 @@ export const VALUES = {
   '--legacy': 'sorted-keys',
   '--level': 'error',
   '--limit': '1',
+  '--message': 'channel/1',
   '--min-duration': '1h',
   '--model-latency-threshold': '5s',
   '--nats': 'DEAF_NATS',
   '--output': '1',
+  '--reminder': 'expire',
   '--replicas': '3',
   '--sandbox-level': 'process',
   '--seed': '2',
@@ -183,16 +204,24 @@ export const VALUES = {
   '--timeout': '7s',
   '--tokens': '1',
   '--until': '2001-01-01',
+  '--value': '1',
   '--wait': '7s',
 };
+
+const ACCEPTED_JOB = { '--detach': 'a job that the node accepts, as in bulk-actions.test.ts' };
 
 /** The flags whose effect needs a situation that a mode does not create, each with that situation. */
 export const NOT_SHOWN: Record<string, Record<string, string>> = {
   'run hello --each INPUTS': { '--detach': 'none: --each implies it' },
-  '! runs upgrade --workflow refund': {
-    '--limit': 'upgrades that succeed, as in bulk-actions.test.ts',
+  '! runs upgrade --workflow refund': ACCEPTED_JOB,
+  '! runs retry --since 1h': ACCEPTED_JOB,
+  '! runs cancel --workflow refund': ACCEPTED_JOB,
+  '! runs pause --workflow refund': ACCEPTED_JOB,
+  '! runs resume --workflow refund': {
+    ...ACCEPTED_JOB,
+    '--state': 'none: only paused runs resume',
   },
-  '! runs retry --since 1h': { '--limit': 'retries that succeed, as in bulk-actions.test.ts' },
+  '! runs signal --workflow refund --name go': ACCEPTED_JOB,
   'plan hello': {
     '--tenant': 'a tenant with limits or memories',
     '--effects': 'a model as the planner',
@@ -202,6 +231,12 @@ export const NOT_SHOWN: Record<string, Record<string, string>> = {
     '--tenant': 'a tenant with limits or earlier runs of the plan',
   },
   'keys certs tls': { '--name': 'reading the certificate, as in certificates.test.ts' },
+  slo: Object.fromEntries(
+    targetOptions().map(({ long }) => [
+      long,
+      'comparing numbers, as in operator-views.full.test.ts',
+    ]),
+  ),
   'slo dashboard': { '--json': 'none: the dashboard is JSON' },
   audit: { '--here': 'a second node' },
   'audit --report': { '--here': 'a second node' },

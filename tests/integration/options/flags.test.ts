@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { unusedSettings } from '../../../cli/cluster/unused-settings.ts';
 import { root } from '../../../dev/run.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { workflowSource } from '../../support/tenants.ts';
 import { NIGHTLY } from '../../support/tiers.ts';
 import { withNats } from '../../support/with-nats.ts';
 import { MODES, NOT_SHOWN, VALUES } from './command-modes.ts';
@@ -82,6 +83,8 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
       return join(folder, name);
     };
     fs.cpSync(join(root, 'examples/skills/basket'), file('basket'), { recursive: true });
+    fs.mkdirSync(file('deployed'));
+    file('deployed/ping.ts', workflowSource('ping', 'return 1;'));
     fs.mkdirSync(file('config'));
     file('config/tenants.yaml', 'tenants:\n  acme: { runsAtOnce: 5 }\n');
     const { records } = await world.api.prepare('listAudit', { parameters: { skill: 'notify' } });
@@ -92,6 +95,7 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
       INPUTS: file('inputs.jsonl', '{"name":"Ada"}\n'),
       PLAN: file('plan.yaml', 'plan: p\nsteps:\n  - { id: a, skill: hello, input: "${input}" }\n'),
       WORKFLOW: join(dataDir, 'refund.ts'),
+      WORKFLOWS: file('deployed'),
       POLICY: join(dataDir, 'policy.cedar'),
       ACTOR: join(root, 'examples/chat/room.ts'),
       SKILL: file('basket'),

@@ -44,6 +44,9 @@ export async function startWorld() {
   const cancelled = await start({ workflow: 'refund', input: { order: 2 } }, 'waiting');
   await api.prepare('cancelRun', at(cancelled, {}));
   await api.until('getRun', at(cancelled), ({ state }) => state === 'failed');
+  const retry = { action: 'retry', filter: { ids: [ids.FAILED] }, dryRun: true };
+  ids.JOB = (await api.prepare('createJob', { body: retry })).id;
+  await api.until('getJob', at(ids.JOB), ({ state }) => state === 'done');
   await api.prepare('halt', { body: { scope: 'tenant', name: 'halted', reason: 'A key leaked.' } });
   return { node, api, ids };
 }

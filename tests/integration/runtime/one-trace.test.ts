@@ -21,6 +21,8 @@ vi.stubEnv('OTEL_METRICS_EXPORTER', 'none');
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-one-trace-'));
 const app = await connect({
   dataDir,
+  tools: { charge: { isPublic: true, run: chargeCard } },
+  onError: () => undefined,
   node: { threads: 1, log: { level: 'silent', format: 'json' } },
 });
 afterAll(async () => {
@@ -30,6 +32,10 @@ afterAll(async () => {
   shop.close();
   rmSync(dataDir, { recursive: true, force: true });
 });
+
+function chargeCard(): never {
+  throw new Error('declined');
+}
 
 async function tenant(name: string) {
   await app.tenant(name).configure({ offers: shop.offers });
@@ -163,6 +169,25 @@ it('shows a tenant only its own parts of a trace that another tenant has joined'
   );
 });
 
+it('leads from the trace of a repeated start to the existing run', async () => {
+  const start = { workflow: 'invoice', input: 'twice', id: 'twice' };
+  const [first, second] = ['b1'.repeat(16), 'b2'.repeat(16)];
+  const { id } = await (await acme.post('runs?waitMs=60000', start, first)).json();
+  await acme.post('runs', start, second);
+  await until('the repeat names the run', async () => (await skein('trace', second)).includes(id));
+});
+
+it("does not count a turn below its caller's span as an orphan", async () => {
+  const traceId = 'b3'.repeat(16);
+  await acme.post('actors/account', { key: 'orphan', type: 'fail' }, traceId);
+  const shown = await until('the turn is stored', () => skein('trace', traceId, '--all'));
+  expect(shown).toContain('0 orphans');
+});
+
+it('prints the year of --since if it is not the current one', async () => {
+  expect(await skein('failures', '--since', '2999-01-01')).toContain('since 2999-01-01 00:00:00');
+});
+
 it('exports a request that gets an error status as an error, although its run succeeds', async () => {
   await acme.post('runs?waitMs=60000', { workflow: 'invoice', input: 'down' });
   await namesTo('started/down', 'run invoice');
@@ -188,6 +213,62 @@ it('finds the line of a failed run by its trace and by its workflow', async () =
   );
   expect(await skein('logs', '--run', traceId, '--skill', 'invoice', '--json')).toMatch(
     new RegExp(`"traceId":"${traceId}".*"message":"run failed"`),
+  );
+});
+
+it("shows where a tool threw to its own tenant alone, and the run's ID to the caller", async () => {
+  const source = `import { workflow } from 'skein/workflow';
+    export default workflow('pay', (ctx) => ctx.call('charge', null, { retry: { attempts: 1 } }));`;
+  async function failedRun(name: string) {
+    await app.tenant(name).deploy({ files: { 'pay.ts': source } });
+    const run = await app.tenant(name).start('pay');
+    const error = await run.result().catch((thrown) => thrown);
+    const status = await run.status();
+    expect(error).toMatchObject({ message: 'declined', correlationId: status.correlationId });
+    return status;
+  }
+  await app.tenant('customer').configure({});
+  const [own, other] = await Promise.all([failedRun('default'), failedRun('customer')]);
+  expect(own.error?.stack).toMatch(/chargeCard.* \(one-trace\.test\.ts:\d+:\d+\)/);
+  expect(await skein('runs', 'show', own.id)).toMatch(/stack +at .*one-trace\.test\.ts:\d+/s);
+  expect(await skein('failures', '--workflow', 'pay')).toMatch(/thrown at one-trace\.test\.ts:\d+/);
+  expect(await skein('runs', 'show', other.id, '--json')).not.toContain('one-trace.test');
+});
+
+it('separates the failed runs of two versions, and drafts valid rules without a failed call', async () => {
+  const versions: string[] = [];
+  for (const release of [1, 2]) {
+    const source = `import { workflow } from 'skein/workflow'; export const release = ${release};
+      export default workflow('spoil', async () => { throw new Error('spoiled'); });`;
+    const { version } = await app.deploy({ name: 'lab', files: { 'spoil.ts': source } });
+    versions.push(`lab@${version}`);
+    await expect((await app.start('spoil')).result()).rejects.toThrow('spoiled');
+  }
+  const failures = (...args: string[]) => skein('failures', '--workflow', 'spoil', ...args);
+  const causes: { version: string }[] = JSON.parse(await failures('--json'));
+  expect(causes.map(({ version }) => version).sort()).toEqual(versions.sort());
+  expect(await failures()).toContain(`spoil, ${versions[0]}`);
+  expect(await failures('--rules')).toMatch(/^rules: \[\]$/m);
+  const both = await skeinInProcess(['failures', '--rules', '--json'], dataDir);
+  expect(both.stderr).toContain('--rules has no effect with --json');
+});
+
+it('explains a turn, and a failure elsewhere in the trace', async () => {
+  const traceId = 'b2'.repeat(16);
+  await acme.post('runs?waitMs=60000', { workflow: 'invoice', input: 'twice' }, traceId);
+  const failed = await acme.post('actors/account', { key: 'twice', type: 'fail' }, traceId);
+  const id = failed.headers.get('skein-correlation-id') ?? '';
+  const explained = async (of: string) =>
+    (await skein('trace', of, '--explain')).replace(/\s+/g, ' ');
+  expect(await explained(traceId)).toMatch(
+    new RegExp(`"invoice" succeeded.*elsewhere in the trace: turn account/twice.fail.*trace ${id}`),
+  );
+  expect(await explained(id)).toMatch(/^The turn account\/twice.fail failed with .*bad tax table/);
+});
+
+it('names an unknown method and its actor as the caller does', async () => {
+  await expect(acme.client.ask('account', 'k', 'ad')).rejects.toThrow(
+    /^MESSAGE_UNHANDLED: actor account\/k has no method ad in version \S+; did you mean add\?$/,
   );
 });
 

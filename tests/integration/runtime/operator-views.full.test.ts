@@ -7,6 +7,7 @@ import { startNode } from '../../../entry/start.ts';
 import { readSchedules } from '../../../runs/triggers/cron-schedules.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { dataDir } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
 
@@ -62,12 +63,12 @@ afterAll(async () => {
   root.remove();
 });
 
-it('applies every label, and rejects a second value for another filter', async () => {
+it('applies every label and state, and rejects a second value for another filter', async () => {
   expect(await runsWith('--label', 'b=2')).toHaveLength(2);
   expect(await runsWith('--label', 'a=1', '--label', 'b=2')).toHaveLength(1);
   expect(await runsWith('--label', 'a=1,b=2')).toHaveLength(1);
+  expect(await runsWith('--state', 'failed', '--state', 'cancelled')).toHaveLength(2);
   for (const args of [
-    ['runs', '--state', 'failed', '--state', 'paused'],
     ['runs', '--plan', 'a', '--plan', 'b'],
     ['logs', '--node', 'a', '--node', 'b'],
   ])
@@ -89,6 +90,32 @@ it('lists and explains failures by URL', async () => {
   expect((await remote('admin', 'failures')).stdout).toMatch(/SIGNAL_MISSED.*skein runs show/s);
   expect((await remote('operator', 'failures')).stdout).toMatch(/^1 run failed.*1 +SIGNAL_MISSED/s);
   expect((await remote('operator', 'explain', 'SIGNAL_MISSED')).stdout).toContain('1 run failed');
+  const steps = [{ id: 'a', skill: 'signal', input: { name: 'go', within: '1ms' } }];
+  await node.execute({ tenant: 'acme', target: { kind: 'plan', plan: { plan: 'secret', steps } } });
+  const { stdout } = await remote('operator', 'failures');
+  expect(stdout).toMatch(/^2 runs failed.*late, step a/s);
+  expect(stdout).not.toContain('secret');
+});
+
+it.each([
+  ['--objective', 'runs'],
+  ['--latency-objective', 'latency'],
+  ['--dispatch-objective', 'dispatch'],
+  ['--delivery-objective', 'delivery'],
+  ['--delegation-objective', 'delegation'],
+  ['--model-objective', 'models'],
+  ['--model-latency-objective', 'model-latency'],
+  ['--turn-objective', 'turns'],
+  ['--start-objective', 'starts'],
+  ['--ingestion-objective', 'ingestion'],
+])('skein slo %s sets the target of one objective', async (flag, name) => {
+  const { objectives } = JSON.parse((await local('slo', flag, '17', '--json')).stdout);
+  expect(objectives.filter(({ percent }) => percent === 17)).toMatchObject([{ name }]);
+});
+
+it('skein slo states the latency thresholds that it is given', async () => {
+  const flags = ['--latency-threshold', '250ms', '--model-latency-threshold', '5s'];
+  expect((await local('slo', ...flags)).stdout).toMatch(/within (250 ms|0.25 s).*within 5 s/s);
 });
 
 it('gives advice that fits a remote command', async () => {
@@ -103,11 +130,18 @@ it('gives advice that fits a remote command', async () => {
 });
 
 it('tells that a command which needs a node ignores SKEIN_URL', async () => {
-  for (const args of [['redeploy'], ['members'], ['profile'], ['replay', 'run-0000']]) {
+  for (const args of [['redeploy'], ['members'], ['profile']]) {
     vi.stubEnv('SKEIN_URL', `${node.httpUrl}`);
     const { stderr } = await skeinInProcess(args, join(root.path, 'laptop'));
     expect(stderr, args[0]).toContain("run it on a node's machine");
   }
+});
+
+it('replays from a data directory that exists, although SKEIN_URL is set', async () => {
+  const [{ runId }] = await runsWith('--label', 'b=2');
+  vi.stubEnv('SKEIN_URL', `http://${await refusingHost()}`);
+  const replayed = await local('replay', runId);
+  expect(replayed).toMatchObject({ code: 0, stderr: expect.stringContaining('pass it as --url') });
 });
 
 it('prints the rules and the dashboard without a key, although SKEIN_URL is set', async () => {

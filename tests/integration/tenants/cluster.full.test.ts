@@ -5,6 +5,7 @@ import { serveNode } from '../../support/run-gateway.ts';
 import { resultOf, startCrm, workflowSource } from '../../support/tenants.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
+import { customerOf, failedRun } from './customers.ts';
 
 withNats.it(
   'a tenant of a standalone node works in its cluster, and changes reach every node',
@@ -62,6 +63,57 @@ await fetch('http://${crm.host}', { headers: { authorization: '{{secret.crm}}' }
         ({ code }) => code === 'API_KEY_REFUSED',
       ),
     );
+  },
+  180_000,
+);
+
+withNats.it(
+  "a customer's key reads and retries its runs on every node, and no other tenant's",
+  async () => {
+    await using stack = new AsyncDisposableStack();
+    const cluster = stack.use(await NatsNodes.open());
+    const log = { level: 'info' };
+    const gateway = stack.use(
+      await serveNode(await cluster.start('a', { log }), cluster.dataDir('a')),
+    );
+    await cluster.start('b', { log });
+    const app = stack.use(
+      await connect({ url: gateway.url, key: gateway.keyOf('default', 'admin') }),
+    );
+    const filesWith = (ending) => ({
+      'a.ts': workflowSource('sync', `console.log('line', input);\n${ending}`),
+    });
+    const ids = Array.from({ length: 8 }, (_, at) => `order-${at}`);
+    const [acme, globex] = [app.tenant('acme'), app.tenant('globex')];
+    for (const tenant of [acme, globex]) {
+      await tenant.configure({});
+      await tenant.deploy({ files: filesWith(`throw new Error('a bug');`) });
+      await Promise.all(ids.map((id) => failedRun(tenant, 'sync', tenant.name, { id })));
+    }
+    const { skein } = await customerOf({ app }, acme);
+    const output = async (...args) => {
+      const { code, stdout, stderr } = await skein(...args);
+      expect(code, stderr).toBe(0);
+      return stdout;
+    };
+    await until(
+      'all lines are written',
+      async () => (await output('logs')).match(/line acme/g)?.length === ids.length,
+    );
+    expect(await output('logs')).not.toContain('globex');
+    for (const id of ids) {
+      expect(JSON.parse(await output('export', id, '-')).input).toBe('acme');
+      expect(await output('trace', id)).toContain('tenant acme');
+      expect((await skein('export', (await globex.run(id).status()).id, '-')).stderr).toContain(
+        'RUN_NOT_FOUND',
+      );
+    }
+    await acme.deploy({ files: filesWith('') });
+    await output('runs', 'retry', '--since', '1h', '--new-code');
+    for (const id of ids) {
+      await acme.run(id).result();
+      expect(await globex.run(id).status()).toMatchObject({ state: 'failed' });
+    }
   },
   180_000,
 );

@@ -167,7 +167,7 @@ describe('the CLI', () => {
   });
 
   it.each([
-    ['runner', 'runs', /with the role operator,.* need admin/],
+    ['runner', 'alerts', /with the role operator,/],
     ['runner', 'tenants', /with the role admin,/],
     ['operator', 'schedules --tenant listed', /with the role admin,/],
   ])('tells a key of the role %s which role `%s` needs', async (role, command, advice) => {
@@ -213,9 +213,9 @@ withChromium("the console with a customer's key", () => {
     const total = page.locator('.run-list .total');
     expect(await total.evaluate((each) => getComputedStyle(each).display)).toBe('block');
     await page.unrouteAll({ behavior: 'wait' });
-    await open('Skills');
+    await page.goto(`${platform.app.url}/#/skills`);
     await page.getByText('No skills are available').waitFor();
-    await open('Plans');
+    await page.goto(`${platform.app.url}/#/plans`);
     expect(await page.getByLabel('Plan (YAML or JSON)').inputValue()).toBe('');
   });
 });

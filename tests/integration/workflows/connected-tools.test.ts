@@ -84,6 +84,23 @@ describe('a connected tool', () => {
     expect(attempts).toEqual(expected);
   });
 
+  it('gives its stack to the runs of its own tenant, and of no other', async () => {
+    const { engine, connect, start, ending } = cluster();
+    function chargeCard() {
+      throw new Error('declined');
+    }
+    await connect({ work: { run: chargeCard, isPublic: true } }, { grant: { tenants: ['*'] } });
+    const errorFor = async (tenant) => {
+      const run = await start({ options: { retry: { attempts: 1 } } }, { tenant });
+      expect(await ending(run)).toBe('TOOL_THREW');
+      return (await engine.outcomeOf(run)).error;
+    };
+    const { at, stack } = (await errorFor('default')).details;
+    expect(at).toMatch(/^connected-tools\.test\.ts:\d+:\d+$/);
+    expect(stack).toMatch(new RegExp(`^Error: declined\\n +at .*\\(${at}\\)`));
+    expect(JSON.stringify(await errorFor('acme'))).not.toContain('connected-tools');
+  });
+
   it('is aborted by a cancellation and by its timeout, and frees its slot if it hangs', async () => {
     const { engine, connect, start, ending, calls, slow, time } = cluster();
     await connect({ work: slow(1e9, 'read') }, { concurrency: 1 });

@@ -151,6 +151,21 @@ describe('replay', () => {
     expect(effects).toEqual([]);
   });
 
+  it("replays the run's own workflow from a file that exports several", async () => {
+    const failed = await run('return input.a.b;', {}, { name: 'refund' });
+    const refund = "export const fixed = workflow('refund', async () => 1);";
+    for (const [name, other] of Object.entries({ named: 'const a =', mixed: 'default' })) {
+      const file = files.write(
+        `${name}-exports.ts`,
+        `import { workflow } from 'skein/workflow';\nexport ${other} workflow('order', async () => 2);\n${refund}`,
+      );
+      const { lines } = await skeinJson('replay', failed.runId, '--with', file);
+      expect(lines[0]).toMatchObject({ workflow: 'refund', verdict: 'mended' });
+      const wrong = await skein('replay', failed.runId, '--with', `${file}#order`);
+      expect(wrong.stderr).toContain('found order');
+    }
+  });
+
   it('follows a run that waits, and then its cancellation', async () => {
     const body = `try { await ctx.signal('never'); } finally { await ctx.shield(() => ctx.call('look', 1)); }`;
     const started = await startWorkflow(node, files.make(body));

@@ -37,7 +37,7 @@ const mostWithin = (calls, periodMs) =>
   );
 
 /** `act` is the body of the tool, which first takes `forMs`. */
-async function setUp(kind, limits = {}, { forMs = 0, act = (value) => value } = {}) {
+async function setUp(kind, limits = {}, { forMs = 0, act = (value) => value, ...node } = {}) {
   const calls = [];
   const busy = { now: 0, most: 0 };
   const work = {
@@ -51,7 +51,8 @@ async function setUp(kind, limits = {}, { forMs = 0, act = (value) => value } = 
       return act(value, ctx);
     },
   };
-  const simulated = simulatedReplicas({ packages, tools: kind === 'embedded' ? { work } : {} });
+  const embedded = kind === 'embedded' ? { work } : {};
+  const simulated = simulatedReplicas({ packages, tools: embedded, ...node });
   const { engine, time, tools } = simulated;
   const serve = (more = {}) =>
     simulated.connect({ work }, { grant: EVERYONE, concurrency: 100, ...more });
@@ -95,6 +96,24 @@ async function setUp(kind, limits = {}, { forMs = 0, act = (value) => value } = 
 }
 
 const numbers = (count, from = 0) => Array.from({ length: count }, (_, at) => from + at);
+
+it.each([
+  [{}, 2],
+  [{ concurrency: { limit: 5 } }, 2],
+  [{ concurrency: { limit: 1 } }, 1],
+])(
+  "the concurrency of an embedded node bounds a tool with %o, and waiting spends no call's timeout",
+  async (limits, most) => {
+    const node = { forMs: 10_000, toolConcurrency: 2 };
+    const made = await setUp('embedded', limits, node);
+    const { engine, time, busy, start, control, outcomesOf } = made;
+    const runs = await start(numbers(8), { options: { timeout: '11s' } });
+    expect(await engine.must(control().list('default'))).toMatchObject([{ name: 'work' }]);
+    await time.advance(80_000 / most + 2_000);
+    expect(await outcomesOf(runs)).toMatchObject(runs.map(() => ({ ok: true, attempts: 1 })));
+    expect(busy.most).toBe(most);
+  },
+);
 
 describe.each(['embedded', 'connected'])('the limits of a tool that is %s', (kind) => {
   it('bound its concurrent calls, and waiting spends neither the timeout nor attempts', async () => {

@@ -1,7 +1,7 @@
 /** API keys follow changes that another process makes to their file. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { API_KEYS_FILE, ApiKeys } from '../../../api/http/api-keys.ts';
 import { realPorts } from '../../../host/index.ts';
@@ -33,6 +33,12 @@ it('keeps the last valid keys while the file is invalid, and does not overwrite 
   }
   expect(errors).toEqual(['CONFIG_INVALID']);
   expect(keys.create(OPTIONS)).toMatchObject({ error: { code: 'CONFIG_INVALID' } });
+});
+
+it('accepts a key as soon as another process has created it', () => {
+  const { keys, file } = setUp();
+  const key = valueIn(new ApiKeys(dirname(file), realPorts).create({ ...OPTIONS, name: 'bob' }));
+  expect(keys.callerOf(key)).toMatchObject({ name: 'bob' });
 });
 
 it('accepts no key after the file is deleted, even in quick succession', () => {

@@ -192,6 +192,37 @@ it("overload does not postpone a caller's own timeout", async () => {
   expect(tookMs).toBeLessThanOrEqual(10_000);
 });
 
+/** Stands for a node whose actor is busy. It reports each timeout a little after it has passed. */
+const reportingTimeouts = async ({ timeoutMs }) => {
+  await sleep(timeoutMs + 20);
+  const reported = { code: 'ASK_TIMEOUT', detail: 'late', retryable: true, correlationId: 'c1' };
+  return Response.json(reported, { status: 504 });
+};
+
+it.each([
+  ['a busy actor', reportingTimeouts, undefined, 'c1', 'late'],
+  ['a busy actor', reportingTimeouts, 1_000, 'c1', 'late'],
+  ['a busy actor', reportingTimeouts, 100, undefined, 'before the deadline'],
+  ['a silent node', () => NEVER, undefined, undefined, `${url} did not answer`],
+])('explains the timeout of %s (case %#)', async (_, handle, timeoutMs, correlationId, reason) => {
+  const called = nodeWith(handle).call('a', { timeoutMs });
+  expect(await outcomes([called])).toEqual({
+    counts: { ASK_TIMEOUT: 1 },
+    tookMs: timeoutMs ?? 10_000,
+  });
+  const error = await called.catch((thrown) => thrown);
+  expect(error.message).toContain(reason);
+  expect(error.correlationId).toBe(correlationId);
+});
+
+it('a reply just before the deadline still arrives', async () => {
+  const readyMs = Date.now() + 9_900;
+  const { call } = nodeWith((body) =>
+    Date.now() + body.timeoutMs < readyMs ? reportingTimeouts(body) : sleep(readyMs - Date.now()),
+  );
+  expect(await outcomes([call('a')])).toEqual({ counts: { ok: 1 }, tookMs: 9_900 });
+});
+
 it('a refused call is not sent again so late that it would end in doubt', async () => {
   const { call } = nodeWith(async ({ timeoutMs }) => {
     await sleep(Math.max(timeoutMs - 900, 950));

@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, type NodeId, success } from '../../../contracts/index.ts';
+import { HELD_MS } from '../../../ops/alerts/alert-continuity.ts';
 import { type AlertFacts, alertsIn } from '../../../ops/alerts/alert-rules.ts';
 import { Alerts } from '../../../ops/alerts/alerts.ts';
+import { peerAlerts } from '../../../ops/alerts/peer-alerts.ts';
 import type { StandingAlert } from '../../../runtime/index.ts';
 import { recordingLog } from '../../support/systems.ts';
 
@@ -294,4 +296,87 @@ it('names a dead member in its notification', async () => {
   now.facts = ofCluster({ dead: [B] });
   await time.advance(45_000);
   expect(notes[0]?.subject).toContain('beta is unreachable');
+});
+
+describe('the firing alerts about work of a node that dies', () => {
+  const retry = { tenant: 'acme', kind: 'cart', key: 'ada', method: 'add', cause: 'message' };
+  const none = { turns: [], runs: [], attempts: [], backlogs: [], regressions: [] };
+  const FAILING = {
+    work: { ...none, retries: [{ ...retry, failures: 5 }] },
+    hotKeys: [{ tenant: 'acme', kind: 'cart', key: 'bob', queued: 0, isRefusing: true }],
+  };
+
+  /** Three nodes, of which the first has two firing alerts. No operator has listed them on the others. */
+  async function threeNodes() {
+    const time = simulatedTime();
+    const facts = { 'n-a': { ...FAILING, troubles: ['it is slow'] }, 'n-b': {}, 'n-c': {} };
+    const states = { 'n-a': 'alive', 'n-b': 'alive', 'n-c': 'alive' };
+    const ids = Object.keys(states);
+    const answerOf = async (node, isCached) =>
+      states[node] === 'alive'
+        ? { node, value: await nodes[node].ofNode(isCached) }
+        : { node, problem: 'silent' };
+    const start = (node) => {
+      const others = () => ids.filter((each) => each !== node && states[each] !== 'dead');
+      return new Alerts({
+        node,
+        ...time,
+        log: recordingLog().log,
+        observe: async () => ({ ...HEALTHY, node, ...facts[node] }),
+        fromOthers: peerAlerts({
+          askOthers: (isCached) => Promise.all(others().map((each) => answerOf(each, isCached))),
+          observer: () => undefined,
+          wallMs: time.clock.wallMs,
+        }),
+      });
+    };
+    const nodes = Object.fromEntries(ids.map((node) => [node, start(node)]));
+    const listOn = async (node) =>
+      (await nodes[node].list())
+        .filter(({ culprit }) => culprit)
+        .map(({ culprit, sinceMs }) => [culprit.key, sinceMs])
+        .sort();
+    await time.advance(60_000);
+    const before = await listOn('n-a');
+    expect(before).toHaveLength(2);
+    return { time, facts, states, nodes, listOn, before };
+  }
+
+  it('stay listed until the work has moved, keep their start, and then resolve as usual', async () => {
+    const { time, facts, states, nodes, listOn, before } = await threeNodes();
+    const onOthers = async () => [await listOn('n-b'), await listOn('n-c')];
+    nodes['n-a'].close();
+    for (const state of ['silent', 'dead']) {
+      states['n-a'] = state;
+      await time.advance(20_000);
+      expect(await onOthers()).toEqual([before, before]);
+    }
+    expect(await nodes['n-c'].list()).toHaveLength(2);
+    facts['n-b'] = FAILING;
+    expect(await onOthers()).toEqual([before, before]);
+    await time.advance(2 * HELD_MS);
+    expect(await onOthers()).toEqual([before, before]);
+    facts['n-b'] = {};
+    expect(await onOthers()).toEqual([[], []]);
+  });
+
+  it('outlast a restart that loses its counts, and expire if no node raises them again', async () => {
+    const { time, facts, states, listOn, before } = await threeNodes();
+    states['n-a'] = 'dead';
+    facts['n-a'] = {};
+    await time.advance(20_000);
+    states['n-a'] = 'alive';
+    await time.advance(HELD_MS - 36_000);
+    expect(await listOn('n-b')).toEqual(before);
+    await time.advance(17_000);
+    expect(await listOn('n-b')).toEqual([]);
+  });
+
+  it('are not kept if they had resolved before', async () => {
+    const { time, facts, states, listOn } = await threeNodes();
+    facts['n-a'] = {};
+    await time.advance(30_000);
+    states['n-a'] = 'dead';
+    expect(await listOn('n-b')).toEqual([]);
+  });
 });

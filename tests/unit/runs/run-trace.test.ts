@@ -87,6 +87,49 @@ describe('the trace of a run', () => {
     expect(lines(spans).filter((line) => line.includes('for failover'))).toEqual([]);
   });
 
+  const step = (id: string, via: string) => ({ step: id, calls: 1, command: { via, target: id } });
+  const handling = { signals: ['approve', 'note'] };
+  const waitsIn = (events: Parameters<typeof spansOf>[0]) =>
+    lines(spansOf([[0, 'run.started', { ...started, isWorkflow: true }], ...events])).filter(
+      (line) => line.includes('> wait '),
+    );
+
+  it('has one wait for the signals of a workflow, which no working step overlaps', () => {
+    const waits = waitsIn([
+      [1, 'step.started', step('charge', 'tool')],
+      [2, 'workflow.waiting', handling],
+      [10, 'step.succeeded', { step: 'charge' }],
+      [11, 'workflow.waiting', handling],
+      [12, 'run.parked', { wakeAtMs: null }],
+      [20, 'run.resumed', { node: 'n-1' }],
+      [21, 'run.signalled', { name: 'note', isUpdate: true }],
+      [22, 'step.started', step('reply', 'reply')],
+      [23, 'workflow.waiting', handling],
+      [24, 'step.succeeded', { step: 'reply' }],
+      [30, 'run.signalled', { name: 'approve' }],
+      [31, 'step.started', step('ship', 'tool')],
+      [32, 'workflow.waiting', handling],
+      [40, 'step.succeeded', { step: 'ship' }],
+      [41, 'run.completed', { outcome: { ok: true } }],
+    ]);
+    expect(waits).toEqual(['run > wait for the signal approve or note 11-30']);
+  });
+
+  const timer = { step: 'sleep', call: 0 };
+  const cancelled = skeinError('RUN_CANCELLED', { reason: 'it is not needed' });
+  it.each([
+    ['step.failed', { ...timer, error: cancelled }, 'for a timeout that was not reached'],
+    ['run.completed', { outcome: { ok: true } }, 'for a timeout that was not reached'],
+    ['step.resumed', timer, 'until 1970-01-01T00:00:09.000Z'],
+  ])('names the time of a timer only if it is reached: %s', (type, body, reason) => {
+    const waits = waitsIn([
+      [1, 'step.started', step('sleep', 'timer')],
+      [2, 'step.paused', { ...timer, wait: { kind: 'time', untilMs: 9_000 } }],
+      [50, type, body],
+    ]);
+    expect(waits).toEqual([`step sleep > wait ${reason} 2-50`]);
+  });
+
   it('continues as the same run after a manual retry', () => {
     const error = busy;
     const spans = spansOf([
@@ -103,6 +146,40 @@ describe('the trace of a run', () => {
       'run > step fetch 1-100000 open',
     ]);
     expect(lines(spans)).toContain('run > wait for a retry by grace 42-90');
+  });
+
+  it('exports a retry as new spans, and leaves the failed ones as they were', () => {
+    const error = busy;
+    const failed = [
+      ...FAILED_ONCE,
+      [40, 'attempt.failed', { ...fetch, ...worked, attempt: 2, error, retryInMs: null }],
+      [41, 'step.failed', { step: 'fetch', error }],
+      [42, 'run.completed', { outcome: { ok: false, error } }],
+    ];
+    const retried = [
+      ...failed,
+      [90, 'run.retried', { by: 'grace' }],
+      [92, 'attempt.started', { ...fetch, attempt: 3, startWallMs: 92 }],
+      [93, 'attempt.succeeded', { ...fetch, ...worked, attempt: 3 }],
+      [94, 'step.succeeded', { step: 'fetch' }],
+      [95, 'run.completed', { outcome: { ok: true } }],
+    ];
+    const [before, after] = [failed, retried].map((history) =>
+      spansOfRun(
+        history.map(([atMs, type, body]) => ({ atMs, type, body })),
+        100,
+        true,
+      ),
+    );
+    expect(after).toEqual(expect.arrayContaining(before));
+    expect(new Set(after.map(({ spanId }) => spanId)).size).toBe(after.length);
+    expect(lines(after)).toEqual(
+      expect.arrayContaining([
+        'run > run 90-95',
+        'run > step fetch 92-94',
+        'step fetch > attempt 3 92-93',
+      ]),
+    );
   });
 
   it("makes an attempt's span the parent of the work done for it", () => {

@@ -260,11 +260,11 @@ test('withdrawing the current version brings back the one that it replaced', asy
   expect(await current()).toBe('v1');
 });
 
-test('a ramp or a withdrawal waits for the end of an upgrade, and a rollback does not', async () => {
+test('a ramp, a withdrawal or a lock waits for the end of an upgrade, and a rollback does not', async () => {
   const { facts, deploy, operate } = cluster();
   await deploy('v1', 'v2');
   facts.format = 5;
-  for (const request of [{ share: 0.5 }, { withdraws: true }])
+  for (const request of [{ share: 0.5 }, { withdraws: true }, { isLocked: true }])
     expect((await operate('v1', request)).error.message).toContain('skein upgrade finalize');
   expect(valueIn(await operate('v1')).current).toBe('v1');
 });

@@ -53,6 +53,34 @@ describe('an event', () => {
     expect((await publish(world, 'later')).runs).toMatchObject([{ state: 'started' }]);
   });
 
+  async function queuedForAnHour() {
+    const world = new SimulatedTriggers();
+    [world.subscribers, world.refuse] = [['sync'], () => OVER_QUOTA];
+    for (const id of ['first', 'second']) await publish(world, id);
+    await world.time.advance(HOUR);
+    return { world, started: () => [...world.runs.values()].map(({ input }) => input) };
+  }
+
+  it('keeps its place in the queue if the node is slow to refuse it', async () => {
+    const { world, started } = await queuedForAnHour();
+    world.queuedMs = 1_500;
+    await world.time.advance(8_000);
+    [world.queuedMs, world.refuse] = [0, () => undefined];
+    await world.time.advance(8_000);
+    expect(started()).toEqual(['first', 'second']);
+  });
+
+  it('lets the queue pass if its start keeps failing, and is then retried soon', async () => {
+    const { world, started } = await queuedForAnHour();
+    const away = failure('NODE_AWAY', { reason: 'its partition has no owner' });
+    world.refuse = ({ input }) => (input === 'first' ? away : undefined);
+    await world.time.advance(20_000);
+    expect(started()).toEqual(['second']);
+    world.refuse = () => undefined;
+    await world.time.advance(10_000);
+    expect(started()).toEqual(['second', 'first']);
+  });
+
   it('shows why one subscriber cannot start, and starts it once it can', async () => {
     const world = new SimulatedTriggers();
     world.refuse = ({ target }) => (JSON.stringify(target).includes('sync') ? MISSING : undefined);

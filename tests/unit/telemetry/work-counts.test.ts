@@ -50,6 +50,7 @@ it('invalid input is no failure, and an alert can name work again after a flood 
     ok: 1,
     failed: 1,
     rejected: 2,
+    refused: 0,
     elapsedMs: 8,
   });
   expect(counts.ofTenant('acme', 60_000)).toEqual({ succeeded: 1, failed: 1 });

@@ -8,6 +8,7 @@ import type { Trace } from '../client.ts';
 import { drive, tracing } from '../driver.ts';
 import { Fleet, type StartNode, startNode } from '../fleet.ts';
 import { type Violation, violationsOf } from '../rules/index.ts';
+import { withSynchronousBrotli } from '../synchronous-brotli.ts';
 import type { Reading } from './actor-code.ts';
 import { Client } from './client.ts';
 import { ActorCode, type WorkflowCode } from './code.ts';
@@ -23,7 +24,6 @@ import {
   type Scenario,
   TENANT,
 } from './scenario.ts';
-import { withSynchronousBrotli } from './synchronous-brotli.ts';
 
 /** A bug changes each node once it has started, or what the sandbox receives for each turn. */
 export interface Bug {

@@ -1,6 +1,8 @@
 /** A rule reads a history and yields a message for each violation. Every export of these modules is one. */
 import type { History } from '../history.ts';
+import * as actorRepairs from './actor-repairs.ts';
 import * as effects from './effects.ts';
+import * as failureEvents from './failure-events.ts';
 import * as flowControl from './flow-control.ts';
 import * as liveness from './liveness.ts';
 import * as messages from './messages.ts';
@@ -28,6 +30,8 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...reusedIds,
   ...schedules,
   ...traces,
+  ...actorRepairs,
+  ...failureEvents,
   ...liveness,
 };
 

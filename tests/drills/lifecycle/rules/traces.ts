@@ -11,3 +11,11 @@ export function* runsStayInTheirTrace(history: History) {
       yield `${nameOf(report)} is not in the trace that started its job`;
   }
 }
+
+/** Every call of a job has the context of its start, whatever has happened to its runs. */
+export function* callsKeepTheirContext({ calls, requests }: History) {
+  const started = new Set(requests.flatMap(({ kind, job }) => (kind === 'start' ? job : [])));
+  for (const { path, tool, callerContext } of calls)
+    if (started.has(rootOf(path)) && callerContext?.job !== rootOf(path))
+      yield `the call of ${tool} at ${path} had the context ${JSON.stringify(callerContext)}`;
+}

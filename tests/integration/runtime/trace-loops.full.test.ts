@@ -1,4 +1,4 @@
-/** A loop of messages or continuations leaves its trace after a while, and links back to it. */
+/** A loop of messages, starts or continuations leaves its trace after a while, and links back to it. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,6 +15,7 @@ const SOURCE = `
 import { defineDurableActor } from 'skein/actor';
 import { workflow } from 'skein/workflow';
 export const poll = workflow('poll', async (ctx, left: number) => left > 1 ? ctx.continueAsNew(left - 1) : null);
+export const relay = workflow('relay', async (ctx, left: number) => void (left > 1 && (await ctx.runs.start('relay', left - 1))));
 export const pump = defineDurableActor({
   kind: 'pump',
   state: () => ({}),
@@ -45,6 +46,7 @@ const COUNT = TRACE_HOPS_MAX + 2;
 it.each([
   ['turn pump.next', 'actors/pump', { key: 'k', type: 'next', payload: COUNT }, 'a'.repeat(32)],
   ['run poll', 'runs', { workflow: 'poll', input: COUNT }, 'b'.repeat(32)],
+  ['run relay', 'runs', { workflow: 'relay', input: COUNT }, 'c'.repeat(32)],
 ])('a loop of the span "%s" starts a new trace', async (name, path, body, traceId) => {
   const headers = { authorization: `Bearer ${key}`, traceparent: traceparentOf(traceId) };
   await fetch(`${app.url}/v1/${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
@@ -54,5 +56,6 @@ it.each([
   });
   const others = spans.filter((span) => span.traceId !== traceId);
   expect(others).toMatchObject([{ parentSpanId: '' }]);
-  expect(spans.map(({ spanId }) => `${traceId}-${spanId}`)).toContain(others[0]?.links[0]);
+  const causes = collector.spans.filter((span) => span.traceId === traceId);
+  expect(causes.map(({ spanId }) => `${traceId}-${spanId}`)).toContain(others[0]?.links[0]);
 });
