@@ -1,6 +1,7 @@
 /** The registry of faults. */
 
 import { bandwidth } from './bandwidth.ts';
+import { failingCalls, hangingCalls, lostAnswers, slowCalls } from './call-faults.ts';
 import { clockDrift } from './clock-drift.ts';
 import { clockJump } from './clock-jump.ts';
 import { corrupt } from './corrupt.ts';
@@ -33,6 +34,8 @@ import { partition } from './partition.ts';
 import { pauseAtWrite } from './pause-at-write.ts';
 import { pauseNode } from './pause-node.ts';
 import { reorder } from './reorder.ts';
+import { freezeReplica, killReplica } from './replica-faults.ts';
+import { deploy, duplicateMessages, lateMessages, rollBack, surge } from './scenario-faults.ts';
 import { serverDown } from './server-down.ts';
 import { slowServices } from './slow-services.ts';
 import { slowState } from './slow-state.ts';
@@ -84,6 +87,17 @@ const ALL: readonly Fault[] = [
   wipeNode,
   stallState,
   loseQuorum,
+  slowCalls,
+  failingCalls,
+  hangingCalls,
+  lostAnswers,
+  killReplica,
+  freezeReplica,
+  duplicateMessages,
+  lateMessages,
+  deploy,
+  rollBack,
+  surge,
 ];
 
 /** All faults by name. */

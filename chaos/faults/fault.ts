@@ -1,10 +1,18 @@
 /**
  * The interface of a fault: a failure that can be injected into a cluster and reverted. Sweeps draw
- * faults at random, and fault plans name them. Each fault has its own file in this folder.
+ * faults at random, and fault plans name them. Each fault, or family of faults, has a file in this folder.
  */
 
 import Type, { type TSchema } from 'typebox';
-import type { NodeId, Random, ServiceFault, ThreadName, Toxic } from '../../contracts/index.ts';
+import type {
+  ApplicationFault,
+  FaultScope,
+  NodeId,
+  Random,
+  ServiceFault,
+  ThreadName,
+  Toxic,
+} from '../../contracts/index.ts';
 import type { DriftingClock } from '../../host/index.ts';
 import type { SimulatedDisk, SimulatedState } from '../environment/index.ts';
 
@@ -63,6 +71,8 @@ export interface FaultEnvironment {
    * it.
    */
   readonly breakServices: (id: NodeId, fault: ServiceFault) => () => void;
+  /** Applies a fault to an application's calls or replicas, on every node. Returns a function that removes it. */
+  readonly breakApplication: (fault: Omit<ApplicationFault, 'id'>) => () => void;
   readonly random: Random;
   readonly later: (delayMs: number, what: () => void) => void;
   readonly restart: (id: NodeId) => void;
@@ -72,6 +82,20 @@ export interface FaultEnvironment {
   readonly loss: (what: string) => void;
   /** Controls that exist only in a simulation. */
   readonly simulated?: SimulatedControls;
+  /** Controls that exist only while a scenario supplies the application and its load. */
+  readonly scenario?: ScenarioControls | undefined;
+}
+
+/** A fault of the events, signals and actor calls that the clients of a scenario send. */
+export interface MessageFault extends Pick<ApplicationFault, 'scope' | 'share' | 'delayMs'> {
+  readonly fault: 'duplicate-messages' | 'late-messages';
+}
+
+export interface ScenarioControls {
+  /** Returns a function that removes the fault. */
+  readonly breakMessages: (fault: MessageFault) => () => void;
+  readonly release: (change: 'deploy' | 'roll-back', scope: FaultScope) => void;
+  readonly surge: (clients: number, scope: FaultScope) => void;
 }
 
 export interface SimulatedControls {
@@ -95,6 +119,8 @@ export interface Fault {
   /** A one-line description without a full stop. */
   readonly title: string;
   readonly target: TargetKind;
+  /** The fields that can limit the fault to a part of an application. Default: none. */
+  readonly scopes?: readonly (keyof FaultScope)[];
   /** The schema of the fault's numeric attributes. Their names include units. */
   readonly attributes: TSchema;
   /** Draws random attributes for a sweep. */
@@ -103,6 +129,8 @@ export interface Fault {
   readonly lastsMs?: readonly [min: number, max: number];
   /** The fault cannot be injected into a live cluster. */
   readonly isSimulatedOnly?: boolean;
+  /** The fault acts on the clients or releases of a scenario. */
+  readonly needsScenario?: boolean;
   /** The fault kills, stops, pauses or starves the node's whole process. */
   readonly isProcessFault?: boolean;
   /** The fault cuts the node off from everything that it needs to accept a run. */
@@ -141,6 +169,8 @@ export interface Target {
   readonly service?: string | undefined;
   /** The system actor that `kill-actor` kills. Undefined means a random one. */
   readonly actor?: string | undefined;
+  /** The part of an application that the fault touches. */
+  readonly scope?: FaultScope | undefined;
 }
 
 export const between = (random: Random, min: number, max: number): number =>
@@ -168,6 +198,9 @@ export function targetOf(kind: TargetKind, text: string): Target | undefined {
         : undefined;
   }
 }
+
+/** Spread into the attributes of a fault that can spare some calls. */
+export const SHARE_ATTRIBUTE = { share: Type.Optional(Type.Number({ minimum: 0, maximum: 1 })) };
 
 /** Spread into a fault that has no attributes. */
 export const NO_ATTRIBUTES = {

@@ -219,6 +219,8 @@ export class LiveEnvironment implements FaultEnvironment {
   readonly breakServices: FaultEnvironment['breakServices'] = (id, fault) =>
     added(this.#of(id).services, fault);
 
+  readonly breakApplication: FaultEnvironment['breakApplication'] = () => () => undefined;
+
   /** Schedules a change and sends it to the nodes as soon as it is made. */
   readonly later = (delayMs: number, what: () => void): void => {
     this.#parts.timers.after(delayMs, () => {

@@ -9,11 +9,13 @@ import { Value } from 'typebox/value';
 import {
   checker,
   closed,
+  FAULT_SCOPE_FIELDS,
   failure,
   isSystemActor,
   LIMITS,
   nearest,
   type Result,
+  SCOPE_NAMES,
   SYSTEM_ACTOR_NAMES,
   success,
 } from '../../contracts/index.ts';
@@ -89,6 +91,7 @@ export const PlannedFaultSchema = Type.Object(
           'The system actor that `kill-actor` kills, such as `gossip`. Default: a random one.',
       }),
     ),
+    ...FAULT_SCOPE_FIELDS,
     attributes: Type.Optional(Type.Record(Type.String(), Type.Number())),
   },
   closed,
@@ -359,13 +362,8 @@ interface Problem {
   readonly expected: string;
 }
 
-function problemInFault({
-  fault: name,
-  target,
-  attributes,
-  service,
-  actor,
-}: PlannedFault): Problem | undefined {
+function problemInFault(planned: PlannedFault): Problem | undefined {
+  const { fault: name, target, attributes, service, actor } = planned;
   const fault = Object.hasOwn(FAULTS, name) ? FAULTS[name] : undefined;
   if (!fault) {
     const expected = `one of ${Object.keys(FAULTS).join(', ')}`;
@@ -392,7 +390,20 @@ function problemInFault({
       return { pointer: `/target/names/${at}`, found: JSON.stringify(each), expected };
     }
   }
-  return attributes && problemInAttributes(fault, attributes);
+  return problemInScope(fault, planned) ?? (attributes && problemInAttributes(fault, attributes));
+}
+
+function problemInScope({ name, scopes = [] }: Fault, planned: PlannedFault): Problem | undefined {
+  const refused = SCOPE_NAMES.find((each) => planned[each] !== undefined && !scopes.includes(each));
+  if (refused !== undefined) {
+    const limits =
+      scopes.length > 0 ? `can be limited only by ${scopes.join(', ')}` : 'affects all work';
+    const expected = `no ${refused}, because ${name} ${limits}`;
+    return { pointer: `/${refused}`, found: String(planned[refused]), expected };
+  }
+  if (planned.tool === undefined || planned.actorKind === undefined) return undefined;
+  const expected = 'either tool or actorKind, because a call goes to only one of them';
+  return { pointer: '/actorKind', found: planned.actorKind, expected };
 }
 
 const SHAPES = {

@@ -26,7 +26,7 @@ export function runSchedule(
     const target = fault && targetOf(fault.target, event.target);
     if (isOver || !fault || !target || !admits(event)) return;
     note(describeEvent(event));
-    const whole = { ...target, service: event.service, actor: event.actor };
+    const whole = { ...target, service: event.service, actor: event.actor, scope: event.scope };
     if (fault.cutsOff && event.forMs > LIMITS.peerSilentMs)
       world.loss(`${event.fault} of ${event.target} lasts longer than a peer may be silent`);
     const undo = fault.inject(world, whole, event.attributes, event.forMs);

@@ -3,7 +3,13 @@
  * and shrunk. It comes from a fault plan or from swarm testing, where each seed enables a random
  * subset of the faults.
  */
-import type { NodeId, Random, ThreadName } from '../../contracts/index.ts';
+import {
+  type FaultScope,
+  type NodeId,
+  type Random,
+  SCOPE_NAMES,
+  type ThreadName,
+} from '../../contracts/index.ts';
 import { seededRandom } from '../environment/index.ts';
 import { type Attributes, disablesNode, type Fault } from '../faults/fault.ts';
 import { FAULTS } from '../faults/fault-table.ts';
@@ -20,6 +26,8 @@ export interface FaultEvent {
   readonly service?: string;
   /** The system actor that `kill-actor` kills. */
   readonly actor?: string;
+  /** Limits the fault to a part of an application. */
+  readonly scope?: FaultScope;
   /** How long the fault lasts; 0 for an instantaneous fault. */
   readonly forMs: number;
 }
@@ -40,13 +48,26 @@ const EVENTS_MAX = 10_000;
 
 /** Describes a scheduled fault in one line. */
 export const describeEvent = (event: FaultEvent): string => {
-  const { atMs, fault, target, attributes, service, actor, forMs } = event;
+  const { atMs, fault, target, attributes, service, actor, scope, forMs } = event;
   const details = Object.entries(attributes).map(([name, value]) => `${name} ${value}`);
   if (service !== undefined) details.unshift(service);
   if (actor !== undefined) details.unshift(actor);
   const lasts = forMs > 0 ? [`for ${forMs} ms`] : [];
-  return [`${fault} at ${atMs} ms: ${target}`, ...details, ...lasts].join(', ');
+  const subject = scope && target === 'cluster' ? [] : [target];
+  return `${fault} at ${atMs} ms: ${[...subject, ...describeScope(scope), ...details, ...lasts].join(', ')}`;
 };
+
+/** Describes each field of a scope, such as `tool charge`. */
+export const describeScope = (scope: FaultScope = {}): readonly string[] =>
+  Object.entries(scope).map(([name, value]) => `${name === 'actorKind' ? 'actor' : name} ${value}`);
+
+/** Returns the scope of a planned fault, or undefined if it names none. */
+export function scopeOf(planned: FaultScope): FaultScope | undefined {
+  const named = SCOPE_NAMES.filter((name) => planned[name] !== undefined);
+  return named.length > 0
+    ? Object.fromEntries(named.map((name) => [name, planned[name]]))
+    : undefined;
+}
 
 /**
  * Returns the faults in `names`. By default, picks each fault that is not rare with a probability
@@ -119,6 +140,7 @@ export function scheduleOf(plan: FaultPlan, layout: Layout, random: Random): rea
 function eventsOf(planned: PlannedFault, layout: Layout, random: Random): readonly FaultEvent[] {
   const { fault: name, atMs = 0, everyMs, forMs = 0, probability = 1, service, actor } = planned;
   const fault = FAULTS[name] as Fault;
+  const scope = scopeOf(planned);
   const events: FaultEvent[] = [];
   for (let at = atMs; at < layout.forMs; at += everyMs ?? Number.POSITIVE_INFINITY) {
     if (random.next() >= probability) continue;
@@ -132,6 +154,7 @@ function eventsOf(planned: PlannedFault, layout: Layout, random: Random): readon
         forMs,
         ...(service !== undefined && { service }),
         ...(actor !== undefined && { actor }),
+        ...(scope && { scope }),
       });
     }
   }

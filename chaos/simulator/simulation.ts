@@ -377,6 +377,7 @@ class Simulation {
         broken.add(fault);
         return () => void broken.delete(fault);
       },
+      breakApplication: () => () => undefined,
       simulated: {
         state: this.#network.state,
         isStateForgetful: this.#network.isStateForgetful,
