@@ -207,8 +207,7 @@ export interface ActorEventOptions {
 
 /** The state of a subscription's connection, for example to show that a page is offline. */
 export type SubscriptionStatus =
-  | { readonly isConnected: true }
-  | { readonly isConnected: false; readonly error: Error };
+  { readonly isConnected: true } | { readonly isConnected: false; readonly error: Error };
 
 /**
  * The typed client of one actor. It is the same in process, over HTTP and in a browser.

@@ -27,9 +27,7 @@ export type Later<T> = { readonly [later]: T } & (T extends object
   : unknown);
 /** A literal value, a `Later` reference, or an object or array that mixes the two. */
 export type Given<T> =
-  | T
-  | Later<T>
-  | (T extends object ? { readonly [K in keyof T]: Given<T[K]> } : never);
+  T | Later<T> | (T extends object ? { readonly [K in keyof T]: Given<T[K]> } : never);
 
 /**
  * The optional settings of a step, as in YAML: `retry`, `needs`, `when`, `undo`, `verify`, `place`

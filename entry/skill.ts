@@ -592,8 +592,7 @@ export interface ActorStorage {
 
 /** A run ID, or the latest run that a workflow has for a business key. */
 export type RunAddress =
-  | string
-  | { readonly workflow: string | { readonly name: string }; readonly key: string };
+  string | { readonly workflow: string | { readonly name: string }; readonly key: string };
 
 /** The options of `ctx.runs.start`. */
 export interface StartOptions {

@@ -62,7 +62,7 @@ async function* decompress(body: Chunks, coding: string): Chunks {
   if (!decompressor) return;
   let bodyError: unknown;
   async function* input(): Chunks {
-    for (let next = first; !next.done; ) {
+    for (let next = first; !next.done;) {
       yield next.value;
       next = await chunks.next().catch((thrown: unknown) => {
         bodyError = thrown;

@@ -9,8 +9,7 @@ import { sleep, type Timers } from '../contracts/index.ts';
 
 /** `cpu` samples for `forMs`. `heap` takes a snapshot, which blocks the thread. */
 export type ProfileKind =
-  | { readonly kind: 'cpu'; readonly forMs: number }
-  | { readonly kind: 'heap' };
+  { readonly kind: 'cpu'; readonly forMs: number } | { readonly kind: 'heap' };
 
 /**
  * Writes a profile that only its owner can read, because a heap contains the node's secrets.

@@ -86,7 +86,7 @@ export class S3Client {
     const [, bucket, ...above] = this.#url.pathname.split('/');
     const base = above.map((part) => `${part}/`).join('');
     const keys: string[] = [];
-    for (let isTruncated = true; isTruncated; ) {
+    for (let isTruncated = true; isTruncated;) {
       const query = new URLSearchParams({ 'list-type': '2', prefix: `${base}${folder}/` });
       if (keys.length > 0) query.set('start-after', keys.at(-1) ?? '');
       const target = `/${bucket}?${query}`;

@@ -28,7 +28,7 @@ export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
     rest = Buffer.concat([rest, chunk]);
     if (encoding === undefined && rest.length < 4 && !isShortUtf8Line(rest)) continue;
     encoding ??= encodingOf(rest);
-    for (let end = lineEnd(rest, LINE_FEEDS[encoding]); end > 0; ) {
+    for (let end = lineEnd(rest, LINE_FEEDS[encoding]); end > 0;) {
       yield decodeText(Buffer.concat([BYTE_ORDER_MARKS[encoding], rest.subarray(0, end)]));
       rest = rest.subarray(end);
       end = lineEnd(rest, LINE_FEEDS[encoding]);

@@ -70,7 +70,7 @@ export class Dispatcher {
 
   #runSome(messages: number): void {
     const queue = this.#queue;
-    for (let left = messages; left > 0; ) {
+    for (let left = messages; left > 0;) {
       const cell = queue.shift();
       if (cell === undefined) return;
       left -= cell.run(Math.min(left, LIMITS.turnMessages));

@@ -11,12 +11,7 @@ export const RESTART_LIMIT: RestartIntensity = { maxRestarts: 20, windowMs: 60_0
 
 /** A branch whose children live as long as the node and are restarted when they fail. */
 export type PermanentBranch =
-  | 'threads'
-  | 'services'
-  | 'peers'
-  | 'sandboxes'
-  | 'verifiers'
-  | 'membership';
+  'threads' | 'services' | 'peers' | 'sandboxes' | 'verifiers' | 'membership';
 
 /**
  * Every branch is one-for-one, because a restart keeps the actor's ref and mailbox and so leaves its siblings intact. Only

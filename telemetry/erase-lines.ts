@@ -19,7 +19,7 @@ export async function eraseLogLines(folder: string, matches: Matches): Promise<v
 async function eraseIn(path: string, matches: Matches): Promise<void> {
   await using file = await open(path, 'r+');
   const { size } = await file.stat();
-  for (let offset = 0, length = CHUNK_BYTES; offset < size; ) {
+  for (let offset = 0, length = CHUNK_BYTES; offset < size;) {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, offset);
     const lines = buffer.subarray(0, buffer.lastIndexOf('\n') + 1);
     if (blank(lines, matches)) {
@@ -35,7 +35,7 @@ async function eraseIn(path: string, matches: Matches): Promise<void> {
 /** Returns whether any line has matched. */
 function blank(lines: Buffer, matches: Matches): boolean {
   let hasMatched = false;
-  for (let start = 0; start < lines.length; ) {
+  for (let start = 0; start < lines.length;) {
     const end = lines.indexOf('\n', start);
     const text = lines.toString('utf8', start, end);
     const line = text.startsWith('{') && parsed(text);

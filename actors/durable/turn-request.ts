@@ -37,8 +37,7 @@ export interface QueuedTurn {
 
 /** The sender of a call. `version` is the `NAME@VERSION` of a workflow or an actor that a tenant has deployed. */
 export type Caller =
-  | { readonly kind: 'client' }
-  | { readonly kind: 'code'; readonly version?: string | undefined };
+  { readonly kind: 'client' } | { readonly kind: 'code'; readonly version?: string | undefined };
 
 /** One turn, with what its code and its runner need to know about it. */
 export interface DurableActorTurn {

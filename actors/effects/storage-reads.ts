@@ -91,7 +91,7 @@ function* entriesOf(
 ): Generator<[string, Json]> {
   // One more entry is loaded because `start` is inclusive.
   const size = Math.min(limit, CHUNK_ENTRIES) + 1;
-  for (let after = first; ; ) {
+  for (let after = first; ;) {
     const rest = after === undefined ? {} : range.reverse ? { end: after } : { start: after };
     const chunk = storage.range({ ...range, ...rest, limit: size });
     yield* chunk.filter(([key]) => key !== after);

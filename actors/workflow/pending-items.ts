@@ -35,7 +35,7 @@ export class PendingItems {
   batchAfter(count = 0): ItemBatch | undefined {
     const from = Math.max(count, this.#confirmed);
     const items: Json[] = [];
-    for (let bytes = 0; bytes < BATCH_BYTES; ) {
+    for (let bytes = 0; bytes < BATCH_BYTES;) {
       const entry = this.#entries[from - this.#confirmed + items.length];
       if (!entry) break;
       items.push(entry.item);

@@ -168,7 +168,7 @@ function jobHandle(requests: Pick<Requests, 'send'>, id: string, scope: Scope): 
     result: (options) => followProgress({ ...reports, isFinished: isJobFinished }, options),
     async *runs() {
       await followProgress({ ...reports, isFinished: ({ state }) => state !== 'selecting' });
-      for (let cursor: string | null = '0'; cursor !== null; ) {
+      for (let cursor: string | null = '0'; cursor !== null;) {
         const page: { runs: readonly JobResult[]; next: string | null } = await requests.send({
           path: `${path}/runs?${queryOf({ ...Object.fromEntries(query), cursor })}`,
         });

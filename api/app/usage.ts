@@ -24,7 +24,7 @@ export async function* listUsage(
   period: UsagePeriod = {},
 ): AsyncGenerator<TenantUsage, void> {
   checkFields('usageByTenant', period, ['from', 'to']);
-  for (let query: object = period; ; ) {
+  for (let query: object = period; ;) {
     const path = `/v1/usage-by-tenant?${queryOf(query)}`;
     const { tenants, next } = await requests.send<{ tenants: TenantUsage[]; next: string | null }>({
       path,

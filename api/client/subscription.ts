@@ -49,7 +49,7 @@ export async function* subscribe<Event>(
   const { signal, onStatus } = options;
   const progress: Progress = { after: options.after, hasOpened: false, refusals: 0 };
   const patience = new Patience(connection);
-  for (let failures = 0; !signal?.aborted; ) {
+  for (let failures = 0; !signal?.aborted;) {
     const { url } = connection;
     const attempt = new AbortController();
     const close = (): void => attempt.abort();
@@ -107,7 +107,7 @@ async function* readEvents<Event>(
   const stream: OpenStream = { url, heardMs: 0, close: () => attempt.abort() };
   connection.streams.add(stream);
   try {
-    for (let isFirst = true; ; ) {
+    for (let isFirst = true; ;) {
       const next = await abortAfter(SILENCE_MS, attempt, messages.next()).catch((thrown) =>
         thrown instanceof SkeinHttpError ? thrown : connectionError(url, thrown, signal),
       );

@@ -128,7 +128,7 @@ export class GroupRuns {
         ? unconfirmedStart(runId, error.message)
         : { ok: false, error: doubt ?? error };
     for (;;) {
-      for (const skipped = new Set<string>(); ; ) {
+      for (const skipped = new Set<string>(); ;) {
         const node = this.#ownerOf(given.runId ?? runId, skipped) ?? this.#next(skipped);
         if (!node) break;
         if (needsId && !runId) {
@@ -293,7 +293,7 @@ export class GroupRuns {
   ): Promise<Result<RunAnswer>> {
     const { clock } = this.#ports;
     let known = delivered ?? 0;
-    for (let untilMs = clock.monotonicMs() + REJOIN_TIMEOUT_MS; ; ) {
+    for (let untilMs = clock.monotonicMs() + REJOIN_TIMEOUT_MS; ;) {
       let isUnavailable = false;
       for (const { state, name, dataDir } of this.#group.nodes()) {
         let at = 0;

@@ -333,7 +333,7 @@ async function startExperiment(
   done.then(end, end);
   const { clock, timers } = realPorts;
   // Waits for the first report, so that the client's next request finds the experiment.
-  for (const sinceMs = clock.monotonicMs(); !reportsIn(dataDir).includes(id); ) {
+  for (const sinceMs = clock.monotonicMs(); !reportsIn(dataDir).includes(id);) {
     if (clock.monotonicMs() - sinceMs > START_TIMEOUT_MS) break;
     await sleep(timers, POLL_MS);
   }

@@ -93,7 +93,7 @@ export class EventStreams {
       beat = this.#timers.after(HEARTBEAT_MS, heartbeat);
     };
     let beat = this.#timers.after(HEARTBEAT_MS, heartbeat);
-    for (let next = lastEventId; !isClosed; ) {
+    for (let next = lastEventId; !isClosed;) {
       const event = response.writableNeedDrain ? undefined : followed.events[next];
       if (event !== undefined) {
         write(event);

@@ -123,8 +123,7 @@ function threw(thrown: unknown): ThreadExit {
 }
 
 type Copied =
-  | { readonly ok: true; readonly copy: unknown }
-  | { readonly ok: false; readonly exit: ThreadExit };
+  { readonly ok: true; readonly copy: unknown } | { readonly ok: false; readonly exit: ThreadExit };
 
 /**
  * Clones the boot data as a real thread would, or returns the exit caused by data that cannot be

@@ -522,7 +522,7 @@ export class Experiment {
 
   async #recovery(healedMs: number): Promise<number | null> {
     let goodSinceMs: number | undefined;
-    for (let rounds = 0; ; ) {
+    for (let rounds = 0; ;) {
       const beganMs = this.#nowMs();
       const leftMs = healedMs + this.#healMs - beganMs;
       // A cluster that is healthy at the deadline gets extra time to complete the consecutive

@@ -86,7 +86,7 @@ export function drawSchedule(
 ): readonly FaultEvent[] {
   const events: FaultEvent[] = [];
   if (faults.length === 0) return events;
-  for (let atMs = random.next() * meanMs; atMs < layout.forMs; ) {
+  for (let atMs = random.next() * meanMs; atMs < layout.forMs;) {
     const fault = pick(faults, random) as Fault;
     const drawn = pick(targetsOf(fault, layout), random);
     const target = followedTarget(fault, atMs, events) ?? drawn;

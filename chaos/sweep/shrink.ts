@@ -69,7 +69,7 @@ export async function shrink(
   };
 
   await removeFaults(() => scenario, stillFails);
-  for (let smaller = true; smaller; ) {
+  for (let smaller = true; smaller;) {
     smaller = false;
     for (const candidate of smallerScenarios(scenario)) smaller ||= await stillFails(candidate);
   }
@@ -92,7 +92,7 @@ async function removeFaults(
   scenario: () => Scenario,
   stillFails: (candidate: Scenario) => Promise<boolean>,
 ): Promise<void> {
-  for (let parts = 2; scenario().schedule.length > 0; ) {
+  for (let parts = 2; scenario().schedule.length > 0;) {
     const { schedule } = scenario();
     const size = Math.ceil(schedule.length / parts);
     let found = false;

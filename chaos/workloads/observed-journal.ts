@@ -37,7 +37,7 @@ export async function readBack(
 ): Promise<void> {
   const streams = new Set<string>();
   emit({ kind: 'journal reading', node });
-  for (let at = 0, isMore = true; isMore; ) {
+  for (let at = 0, isMore = true; isMore;) {
     const page = await journal.follow('', at);
     const { sequence } = page.ok
       ? page.value

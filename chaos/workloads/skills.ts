@@ -56,14 +56,7 @@ const implementations: Readonly<Record<string, SimulatedSkill>> = {
 };
 
 export type SimulatedSkillName =
-  | 'sum'
-  | 'toil'
-  | 'draw'
-  | 'count'
-  | 'pay'
-  | 'tire'
-  | 'wait'
-  | 'fault';
+  'sum' | 'toil' | 'draw' | 'count' | 'pay' | 'tire' | 'wait' | 'fault';
 
 const manifests: Readonly<Record<SimulatedSkillName, Partial<SkillManifest>>> = {
   sum: {},

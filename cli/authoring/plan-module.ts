@@ -43,8 +43,7 @@ export async function planTextOf(file: string): Promise<Result<string>> {
 }
 
 type LoadedModule =
-  | { readonly kind: 'plan'; readonly text: string }
-  | { readonly kind: 'workflow' };
+  { readonly kind: 'plan'; readonly text: string } | { readonly kind: 'workflow' };
 
 /** Returns the plan of a module, unless it is a workflow. Fails as `planTextOf` does. */
 export async function loadModule(file: string): Promise<Result<LoadedModule>> {

@@ -141,7 +141,7 @@ export const isListening = (host: string, port: number): Promise<boolean> =>
 /** Waits for the port to accept connections. Returns false on timeout. */
 async function waitForPort(host: string, port: number): Promise<boolean> {
   const { clock, timers } = realPorts;
-  for (const untilMs = clock.monotonicMs() + OPEN_MS; clock.monotonicMs() < untilMs; ) {
+  for (const untilMs = clock.monotonicMs() + OPEN_MS; clock.monotonicMs() < untilMs;) {
     if (await isListening(host, port)) return true;
     await sleep(timers, POLL_MS);
   }

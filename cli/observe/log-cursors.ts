@@ -34,7 +34,7 @@ export class LogCursors {
   async poll(read: ReadPage, deliver: (lines: readonly LogLine[]) => void): Promise<Result<void>> {
     const startedMs = this.#clock.monotonicMs();
     const reached = { ...this.#cursors };
-    for (let limit = PAGE_LINES; ; ) {
+    for (let limit = PAGE_LINES; ;) {
       const page = await read({ sinceMs: this.#sinceMs, cursors: { ...reached }, limit });
       if (!page.ok) return page;
       deliver(this.#takeNew(page.value));

@@ -41,7 +41,7 @@ const NODE_LENGTH = 10;
 /** Collapses consecutive identical lines into one, with a count. */
 function collapsed(lines: readonly LogLine[]): readonly string[] {
   const shown: string[] = [];
-  for (let at = 0; at < lines.length; ) {
+  for (let at = 0; at < lines.length;) {
     const line = lines[at] as LogLine;
     let next = at + 1;
     while (lines[next] && isSame(lines[next] as LogLine, line)) next++;

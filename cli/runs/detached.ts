@@ -202,7 +202,7 @@ async function startLine(
 /** Resolves once the start of the run is in the journal, after which it cannot be lost. */
 async function startRun(request: ControlRun, client: ControlClient): Promise<Result<StartedRun>> {
   const { clock, timers } = realPorts;
-  for (const untilMs = clock.monotonicMs() + RETRY_FOR_MS; ; ) {
+  for (const untilMs = clock.monotonicMs() + RETRY_FOR_MS; ;) {
     const left = new AbortController();
     let started: StartedRun | undefined;
     const answer = await client.run(

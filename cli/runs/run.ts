@@ -371,7 +371,7 @@ async function followRun(
   const quiet = noteWhenStalled(client, () => ({ runId, at }));
   let answer = await begin(forward);
   quiet.abort();
-  for (let untilMs = clock.monotonicMs() + RECONNECT_FOR_MS, hasWarned = false; ; ) {
+  for (let untilMs = clock.monotonicMs() + RECONNECT_FOR_MS, hasWarned = false; ;) {
     const error = interruptionOf(answer);
     const { code, details, message } = error ?? {};
     const cut =

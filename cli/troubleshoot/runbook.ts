@@ -12,8 +12,7 @@ import { printTable } from '../shared/table.ts';
 
 /** A command with its expected output, or a manual step. */
 export type RunbookStep =
-  | { readonly command: string; readonly expected: readonly string[] }
-  | { readonly byHand: string };
+  { readonly command: string; readonly expected: readonly string[] } | { readonly byHand: string };
 
 const SECTIONS = ['Look', 'Mend', 'Practise'] as const;
 type Section = (typeof SECTIONS)[number];

@@ -85,7 +85,7 @@ export class ActivationList {
 
   /** The current activation may be removed meanwhile. */
   *values(): Generator<Activation> {
-    for (let next = this.#oldest; next; ) {
+    for (let next = this.#oldest; next;) {
       const current = next;
       next = current.newer;
       yield current;

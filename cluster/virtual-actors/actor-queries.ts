@@ -144,7 +144,7 @@ async function* subscribe(
   { after: start, signal }: Parameters<ActorQueries['subscribe']>[2],
 ): AsyncGenerator<ActorEvent, void, undefined> {
   const router = valueIn(checkAddress(kind, key) ?? checkSequence(start) ?? (await opened()));
-  for (let after = start; !signal?.aborted; ) {
+  for (let after = start; !signal?.aborted;) {
     if (isClosed()) valueIn(await opened());
     const result = await nextPage(router, { kind, key }, after, signal);
     if (result?.kind === 'answered')

@@ -30,8 +30,7 @@ export interface Delivery {
 
 /** The reply to a delivery. A large value is replaced by `json` (large-values.ts). */
 export type DeliveryAnswer =
-  | VirtualAnswer
-  | { readonly kind: 'answered-json'; readonly json: unknown };
+  VirtualAnswer | { readonly kind: 'answered-json'; readonly json: unknown };
 
 export const AGENT_NAME = 'virtual';
 /** The agent's path as a top-level actor. */

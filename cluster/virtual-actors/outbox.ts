@@ -112,7 +112,7 @@ export class Outbox {
    */
   resume(): void {
     const { from, to } = withPrefix(FIELD.outgoing);
-    for (let next = this.#first(from, to); next; ) {
+    for (let next = this.#first(from, to); next;) {
       const queue = queueOf(next[0]);
       this.#start(queue);
       next = this.#first(withPrefix(queue).to, to);

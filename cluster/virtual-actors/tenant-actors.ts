@@ -35,7 +35,7 @@ export class TenantActors {
     const pages: Census[] = [];
     const count = async (partition: number): Promise<void> => {
       const route = { kind, key: '', partition, timeoutMs: CENSUS_PAGE_MS };
-      for (let after: string | null = ''; after !== null; ) {
+      for (let after: string | null = ''; after !== null;) {
         const page: CensusPage = await this.#request(route, '$census', { prefix, after, handlers });
         pages.push(page.groups);
         after = page.next;

@@ -122,12 +122,7 @@ export type StructuredOutcome =
 
 /** A JSON value. Only JSON enters or leaves the sandbox. */
 export type Json =
-  | null
-  | boolean
-  | number
-  | string
-  | readonly Json[]
-  | { readonly [key: string]: Json };
+  null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /** Describes where and why a run failed, such as `step price[3]: the skill threw …`. */
 export function whyFailed(outcome: Extract<StructuredOutcome, { readonly ok: false }>): string {

@@ -129,7 +129,7 @@ function describeUnreadable(value: object): string | undefined {
 /** Returns the names of an instance's own properties and of the getters of its classes. */
 function keysOf(instance: object): readonly string[] {
   const keys = Object.keys(instance);
-  for (let level = instance; !isPlain(level); ) {
+  for (let level = instance; !isPlain(level);) {
     level = Object.getPrototypeOf(level);
     for (const [key, { get }] of Object.entries(Object.getOwnPropertyDescriptors(level)))
       if (get) keys.push(key);

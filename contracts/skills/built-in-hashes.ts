@@ -24,6 +24,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '009a288296578a29f76452dc97581b0b61f35936a81aee4b992cb9c67e594da7',
     'f6f8cad43fde664469618e69e2da0bafcecd173c19fb734a4f0386b85951e3ae',
     '04aa07237bc4fb26be3889822163e759876cd8e47068c7a5a7203973ec8c3a71', // 454d930a
+    '3a79f81b1619cddfe3dc29c856911f5e65a357c41f725331553e6893f7df1fe4',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b
@@ -56,6 +57,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '1dff0ed355fc0a6b112c96762f4edee53b8cde6ba89bcbad0b627f9ef04b4cad', // 7ea7b46b
     'bb83d7d3d890336ced1df82cca6add125e4c16441205a7f344f552d9a4986c9f',
     '6f46d76c9934f7fe461b54583465f92891b4676314be05431f731469ef32b2e7', // 454d930a
+    '1a1e6026850ddc7da485cf8af31410f02b0e11388670b508e5190bf0e21b5cc8',
   ],
   'media_probe@1.0.0': [
     '7a6ad74f067268e62b7115f53ef241da3491c3b23cd9ee6d9fdb1db168a669aa', // 7ea7b46b
@@ -63,6 +65,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     'e27da4bf94741434863ce20dd09110692d9ddeb284dd769a94bd4b9d566513f5',
     '2c0b40b78d104670cd8d2f54c03e876cb911594465a329af766505e2d9c35e4e',
     'b07b693df44d4e4c5aafe7a4a7b4ddd4a9622631901b0761322255a74ec853fd', // 454d930a
+    'b55a7dea8e6399155a691904233ed70e2d20e6725f44bba69043377466a1a495',
   ],
   'notify@1.0.0': [
     '82c0f1c048b9b35fa2754c81540d97ddfed6d615af3140754f9f263f2ca07d32', // 7ea7b46b

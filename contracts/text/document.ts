@@ -9,8 +9,7 @@ import { type BrokenRule, brokenRule, falseSpace } from './yaml-rules.ts';
 export type DocumentError = Mismatch & { readonly line?: number; readonly column?: number };
 
 export type ReadDocument<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: DocumentError };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: DocumentError };
 
 /**
  * Parses and validates a YAML or JSON document in linear time. What would be changed or ignored,

@@ -18,8 +18,7 @@ export interface Mismatch {
 
 /** A value that matches its schema, or its first validation error. */
 export type Checked<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly mismatch: Mismatch };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly mismatch: Mismatch };
 
 interface SchemaError {
   readonly keyword: string;

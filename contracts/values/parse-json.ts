@@ -19,8 +19,7 @@ export interface JsonError extends TextPosition {
 }
 
 export type ParsedJson =
-  | { readonly ok: true; readonly value: Json }
-  | { readonly ok: false; readonly error: JsonError };
+  { readonly ok: true; readonly value: Json } | { readonly ok: false; readonly error: JsonError };
 
 /** Parses JSON in linear time, and rejects a text whose value would differ from what it says. */
 export function parseJson(text: string): ParsedJson {

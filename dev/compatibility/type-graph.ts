@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import {
   API,
   type Checker,
-  NodeBuilderFlags,
   ObjectFlags,
   type Signature,
   SignatureKind,
   SymbolFlags,
   type Type,
   TypeFlags,
+  TypeFormatFlags,
   type Symbol as TypeSymbol,
-} from 'typescript/unstable/sync';
+} from 'typescript/sync';
 
 /** A primitive (`string`), a literal (`"a"`, `1`), `generic` for a type that depends on a type parameter, or `#n` for a node. */
 export type TypeRef = string;
@@ -94,7 +94,7 @@ export function readTypeGraph(
     const config = ['dev/tsconfig.build.json', 'tsconfig.build.json'].map((file) =>
       join(root, file),
     );
-    const snapshot = api.updateSnapshot({ openProjects: config.filter(existsSync) });
+    const snapshot = api.createSnapshot({ openProjects: config.filter(existsSync) });
     const [project] = snapshot.getProjects();
     if (!project) throw new Error(`${root} has no tsconfig.build.json.`);
     const { checker, program } = project;
@@ -164,7 +164,7 @@ class GraphReader {
   /** Each use of a generic method makes new type parameters, so only the printed type ends the recursion. */
   #nodeOf(type: Type): TypeRef {
     const symbol = type.getAliasSymbol() ?? type.getSymbol();
-    const printed = this.#checker.typeToString(type, undefined, NodeBuilderFlags.NoTruncation);
+    const printed = this.#checker.typeToString(type, undefined, TypeFormatFlags.NoTruncation);
     const text = `${type.flags} ${symbol?.id} ${printed}`;
     const ref = this.#byText.get(text) ?? `#${this.#found.push(type) - 1}`;
     this.#byText.set(text, ref);

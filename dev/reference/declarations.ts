@@ -1,14 +1,14 @@
 /** Reads the public declarations of the package's entry points, with their doc comments, using the TypeScript compiler. */
 import { join } from 'node:path';
-import { type Node, SyntaxKind } from 'typescript/unstable/ast';
+import { type Node, SyntaxKind } from 'typescript/ast';
 import {
   API,
   type Checker,
-  NodeBuilderFlags,
   SymbolFlags,
   type Type,
+  TypeFormatFlags,
   type Symbol as TypeSymbol,
-} from 'typescript/unstable/sync';
+} from 'typescript/sync';
 
 export interface DocComment {
   readonly text: string;
@@ -63,7 +63,7 @@ export function readDeclarations(
 ): ReadonlyMap<string, readonly Declaration[]> {
   const api = new API({ cwd: root });
   try {
-    const snapshot = api.updateSnapshot({ openProjects: [join(root, 'dev/tsconfig.build.json')] });
+    const snapshot = api.createSnapshot({ openProjects: [join(root, 'dev/tsconfig.build.json')] });
     const [project] = snapshot.getProjects();
     if (!project) throw new Error(`${root} has no dev/tsconfig.build.json.`);
     const { checker, program } = project;
@@ -154,7 +154,7 @@ class DeclarationReader {
   #aliasOf(node: Syntax, type: Type): string {
     if (!node.type) return '';
     if (/\btypeof\b/.test(node.type.getText()))
-      return this.#print(type, NodeBuilderFlags.InTypeAlias);
+      return this.#print(type, TypeFormatFlags.InTypeAlias);
     this.#follow(node.type);
     return node.type
       .getFullText()
@@ -163,7 +163,7 @@ class DeclarationReader {
   }
 
   #print(type: Type | undefined, flags = 0): string {
-    const all = flags | NodeBuilderFlags.NoTruncation;
+    const all = flags | TypeFormatFlags.NoTruncation;
     const text = type ? oneLine(this.#checker.typeToString(type, undefined, all)) : '';
     return text.length > MAX_PRINTED ? '' : text.replaceAll(' | undefined', '');
   }

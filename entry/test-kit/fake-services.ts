@@ -23,8 +23,7 @@ export interface FakeSecret {
 
 /** A model's response. */
 type FakeCompletion =
-  | string
-  | { readonly text?: string; readonly calls?: CompletionResponse['calls'] };
+  string | { readonly text?: string; readonly calls?: CompletionResponse['calls'] };
 
 /** Fakes of the services that a skill can call. */
 export interface FakeServices {

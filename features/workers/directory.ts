@@ -88,7 +88,7 @@ export class Directory {
     const { timers, random } = this.#parts.system;
     const entry = { workers: [] as readonly ConnectedWorker[] };
     this.#followed.set(member, entry);
-    for (let version = '', failures = 0; this.#followed.get(member) === entry; ) {
+    for (let version = '', failures = 0; this.#followed.get(member) === entry;) {
       const roster = await this.hubOf(member).roster(version);
       if (version !== (roster?.version ?? '')) {
         version = roster?.version ?? '';

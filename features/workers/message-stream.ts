@@ -73,7 +73,7 @@ export class MessageStream {
 
   #receive(bytes: Uint8Array): void {
     this.#silentIntervals = 0;
-    for (let at = 0; at < bytes.byteLength && this.#isOpen; ) {
+    for (let at = 0; at < bytes.byteLength && this.#isOpen;) {
       const piece = bytes.subarray(at, at + this.#part.byteLength - this.#filled);
       this.#part.set(piece, this.#filled);
       this.#filled += piece.byteLength;

@@ -15,8 +15,7 @@ import {
 
 /** The reply to an order, or why there is none. Without `isOfWorker`, the fault is the cluster's. */
 export type Delivery =
-  | { readonly text: string }
-  | { readonly lost: string; readonly isOfWorker?: boolean };
+  { readonly text: string } | { readonly lost: string; readonly isOfWorker?: boolean };
 
 export interface OrderLimits {
   readonly replyBytes: number;

@@ -83,7 +83,7 @@ export async function restoreRuns(parts: OfferParts, scope: RestoreScope): Promi
   const limited = limitConcurrency(AT_ONCE);
   let [offered, restored, reportedAtMs] = [0, 0, clock.monotonicMs()];
   let problem: Result<never> | undefined;
-  for (let after: RunSummary | undefined; ; ) {
+  for (let after: RunSummary | undefined; ;) {
     const page = await index.changedSince(sinceMs, after, PAGE);
     if (!page.ok) return page;
     after = page.value.at(-1);

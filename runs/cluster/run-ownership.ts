@@ -99,7 +99,7 @@ export class RunOwnership {
     const partitions = this.#parts.partitions();
     const changed = new Set<number>();
     let deleted = 0;
-    for (let isMore = true; isMore; ) {
+    for (let isMore = true; isMore;) {
       const found = await catalog.expired(periods, clock.wallMs(), DELETED_AT_ONCE);
       const results = await Promise.all(
         (found.ok ? found.value : []).map(({ runId }) => history.deleteFinished(runId)),

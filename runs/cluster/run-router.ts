@@ -96,7 +96,7 @@ export class RunRouter {
       !result.ok && result.error.retryable && mayHaveHappened
         ? withDetails(result.error, { mayHaveHappened })
         : result;
-    for (let untilMs = clock.monotonicMs() + waitMs; ; ) {
+    for (let untilMs = clock.monotonicMs() + waitMs; ;) {
       const partitions = this.#parts.partitions();
       const partition = partitions?.of(request.key) ?? 0;
       const owner = partitions?.ownerOf(partition);
@@ -130,7 +130,7 @@ export class RunRouter {
     { isEnough = () => false, isSum = false }: Coverage<T> = {},
   ): Promise<Result<readonly T[]>> {
     const { clock, node } = this.#parts;
-    for (const untilMs = clock.monotonicMs() + WAIT_MS; ; ) {
+    for (const untilMs = clock.monotonicMs() + WAIT_MS; ;) {
       const partitions = this.#parts.partitions();
       const own = await send(node);
       if (!own.ok && !own.error.retryable) return own;

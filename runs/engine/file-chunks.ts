@@ -62,7 +62,7 @@ export async function planChunks(
     const chunks: FileChunk[] = [];
     const buffer = Buffer.alloc(Math.min(chunkBytes, Math.max(size, 1)));
     let line = 1;
-    for (let offset = 0; offset < size || chunks.length === 0; ) {
+    for (let offset = 0; offset < size || chunks.length === 0;) {
       const error = stopped();
       if (error) return { ok: false, error };
       if (chunks.length === LIMITS.fanOut) return tooMany(file, chunkBytes);

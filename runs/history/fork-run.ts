@@ -232,7 +232,7 @@ const stepsChanged = (before: Plan, now: Plan): readonly string[] => {
 /** Returns the given steps and all steps that depend on them. */
 function stepsFrom({ steps }: Plan, first: readonly string[]): ReadonlySet<string> {
   const found = new Set(first);
-  for (let size = 0; size < found.size; ) {
+  for (let size = 0; size < found.size;) {
     size = found.size;
     for (const step of steps)
       if (dependenciesOf(step).some((each) => found.has(each))) found.add(step.id);

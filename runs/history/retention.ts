@@ -131,7 +131,7 @@ export class Retention {
     const { journalMiB = 10_240 } = keep;
     const keeping = periodsOf(keep);
     let forgotten = 0;
-    for (let isTooLarge = false; !this.#isClosed; ) {
+    for (let isTooLarge = false; !this.#isClosed;) {
       const found = await this.#expired(isTooLarge ? NO_RETENTION : keeping, clock.wallMs());
       if (!found.ok) break;
       const over = found.value.filter(({ runId }) => !this.#parts.isRetried?.(runId));
@@ -172,9 +172,9 @@ export class Retention {
   async eraseValues(keepsCode: boolean): Promise<void> {
     const { index, timers } = this.#parts;
     const erased = [...this.#erasedValues].filter(([, kind]) => kind === 'data' || !keepsCode);
-    for (const untilMs = this.#parts.clock.monotonicMs() + 2 * FRESH_MS; ; ) {
+    for (const untilMs = this.#parts.clock.monotonicMs() + 2 * FRESH_MS; ;) {
       const kept = new Set<string>();
-      for (let isMore = true; isMore; ) {
+      for (let isMore = true; isMore;) {
         // The query brings the references up to date.
         valueIn(await index.lastChange());
         const hashes = index.unreferenced(kept.size + AT_ONCE).filter((hash) => !kept.has(hash));

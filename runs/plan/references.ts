@@ -87,7 +87,7 @@ interface Place {
 
 /** Runs in linear time on any text: if no `}` follows, the search ends. */
 function* placesIn(text: string): Generator<Place> {
-  for (let start = openingIn(text, 0); start >= 0; ) {
+  for (let start = openingIn(text, 0); start >= 0;) {
     const end = text.indexOf('}', start) + 1;
     if (end === 0) return;
     yield { start, end, reference: text.slice(start + 2, end - 1) };

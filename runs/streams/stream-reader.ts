@@ -162,7 +162,7 @@ export class StreamReader {
 
   /** Goes back to the run whose stream starts no later than the position, or to the oldest that is kept. */
   async #back(from: RunId, after: number): Promise<Result<StreamTail | undefined>> {
-    for (let run = from; ; ) {
+    for (let run = from; ;) {
       const link = await this.#linkOf(run);
       if (!link.ok) return link;
       if (!link.value || link.value.after <= after) return this.#tailOf(run);

@@ -98,7 +98,7 @@ export class ReplicaHub {
       else refuse(message.error);
     };
     readLines(stream, (line) => {
-      for (let from = 0; from <= line.length && phase !== 'ended'; ) {
+      for (let from = 0; from <= line.length && phase !== 'ended';) {
         const at = line.indexOf(TOOL_PROTOCOL.separator, from);
         const to = at < 0 ? line.length : at;
         receive(line.slice(from, to));

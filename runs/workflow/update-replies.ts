@@ -68,7 +68,7 @@ export class UpdateReplies {
 
   async #search(first: RunId, search: Search, signal: Signal): Promise<Result<Json>> {
     const visited = new Set([first]);
-    for (let found = await this.#lookIn(first, search, signal); ; ) {
+    for (let found = await this.#lookIn(first, search, signal); ;) {
       if (!found.ok) return found;
       if ('reply' in found.value) {
         const command = await loadValue(found.value.reply, this.#parts.journal);

@@ -168,7 +168,7 @@ export class WorkflowInstance {
     const digests = this.#issued < recorded ? [...this.#history.commands.values()] : [];
     const [commands, logs, items]: [string[], string[], EmittedItems[]] = [[], [], []];
     const emits = this.#parts.emits && { emitsFrom: this.#history.emitsFrom };
-    for (let bytes = 0; bytes <= LIMITS.workflowHistoryBytes; ) {
+    for (let bytes = 0; bytes <= LIMITS.workflowHistoryBytes;) {
       const session = this.#open();
       if (!session.ok) return session;
       const next = this.#nextActivation();
@@ -247,7 +247,7 @@ export class WorkflowInstance {
   /** Replays once more, because the sandbox returns only the digests of recorded commands. */
   async #commandAt(seq: number): Promise<IssuedCommand | undefined> {
     this.#delivered = 0;
-    for (let issued = 0; this.#delivered < this.#inputs.length; ) {
+    for (let issued = 0; this.#delivered < this.#inputs.length;) {
       const next = this.#nextActivation();
       const report = await this.#session?.activate({ ...next, isReplay: true, recorded: seq - 1 });
       if (!report?.ok || !report.value) return undefined;

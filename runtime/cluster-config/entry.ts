@@ -14,11 +14,7 @@ export type DocumentName = (typeof DOCUMENTS)[number];
 /** Nodes of earlier releases ignore `removed-skills`, as they do any unknown section. */
 export const REGISTRY_SECTIONS = ['skills', 'removed-skills', 'promotions'] as const;
 export type Section =
-  | DocumentName
-  | 'schedules'
-  | 'keys'
-  | 'secrets'
-  | (typeof REGISTRY_SECTIONS)[number];
+  DocumentName | 'schedules' | 'keys' | 'secrets' | (typeof REGISTRY_SECTIONS)[number];
 
 export const NAME_MAX = 300;
 const PREVIOUS_MAX = 50;

@@ -199,7 +199,7 @@ export class ActorVersions {
     const unreachable: number[] = [];
     const isInputRefused = first?.ok === true && first.value.stopped?.input !== undefined;
     const needs = { ...needsOf(turn, state), isInputRefused, unreachable };
-    for (let failed: Ended | undefined; ; ) {
+    for (let failed: Ended | undefined; ;) {
       const route = routeTurn(preferred, versions, needs);
       if (route.kind === 'refuse') return undefined;
       if (route.kind === 'wait') return failed ?? noVersionFor(turn, state);

@@ -119,7 +119,7 @@ export class ErasureJob {
   async #deleteTenant(tenant: string): Promise<void> {
     const { data, tenants } = this.#parts;
     valueIn(await tenants.markDeleting(tenant));
-    for (let before: unknown; before !== this.#report.erased; ) {
+    for (let before: unknown; before !== this.#report.erased;) {
       before = this.#report.erased;
       await this.#deleteRuns({});
       const steps = data.deleteTenant(tenant);

@@ -170,7 +170,7 @@ export class TenantEvents {
   async erase(tenant: string, target: RunTarget): Promise<number> {
     if (!(await this.actor.hostIfUsed())) return 0;
     let total = 0;
-    for (let after: string | null = ''; after !== null; ) {
+    for (let after: string | null = ''; after !== null;) {
       const page: PageRequest = { after, limit: ERASED_AT_ONCE };
       const { count, next } = await this.actor.ask(tenant, 'erase', { target, page });
       total += count;
@@ -188,7 +188,7 @@ export class TenantEvents {
   /** Counts the runs that wait, by subscriber, event name and accepting version. */
   async waitingDeliveries(tenant: TenantId): Promise<readonly WaitingDelivery[]> {
     const found = new Map<string, WaitingDelivery>();
-    for (let after = (await this.actor.hostIfUsed()) ? '' : null; after !== null; ) {
+    for (let after = (await this.actor.hostIfUsed()) ? '' : null; after !== null;) {
       const page: PageRequest = { after, limit: LISTED_AT_ONCE };
       // The actor can be on a node of release 454d930a, which does not list the versions.
       const { events, acceptedBy = [], next } = await this.actor.ask(tenant, 'waiting', page);

@@ -97,7 +97,7 @@ export class TenantSchedules {
   /** Returns what each schedule starts. */
   async starts(tenant: TenantId): Promise<readonly ScheduledStart[]> {
     const starts: ScheduledStart[] = [];
-    for (let after = (await this.actor.hostIfUsed()) ? '' : null; after !== null; ) {
+    for (let after = (await this.actor.hostIfUsed()) ? '' : null; after !== null;) {
       const page: PageRequest = { after, limit: LISTED_AT_ONCE };
       const { entries, next } = await this.actor.ask(tenant, 'list', page);
       for (const [id, { definition }] of entries) {

@@ -129,7 +129,7 @@ export class NodeUsage {
 
   async #flush(): Promise<void> {
     const startMs = this.#parts.ports.clock.wallMs();
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const batches = (await this.#parts.batches()).flatMap((batch) =>
         batch?.entries.length ? batch : [],
       );

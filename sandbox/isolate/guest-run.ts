@@ -244,7 +244,7 @@ export class GuestRun {
     if (this.#frame.batch) return this.#driveBatch(this.#frame.batch);
     const started = judgeInput(this.#frame) ?? (await this.#start());
     if ('kind' in started) return started;
-    for (let { status } = started; !this.#settled && !this.#restart; ) {
+    for (let { status } = started; !this.#settled && !this.#restart;) {
       if (status === 'settled') break;
       if (status === 'stuck') return { kind: 'never-settled' };
       if (status === 'waits here') this.#hasTouchedLimit = true;

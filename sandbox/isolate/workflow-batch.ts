@@ -162,7 +162,7 @@ export class WorkflowBatch {
     output: Output,
     askStatus: readonly unknown[],
   ): Promise<void> {
-    for (let tasks = 0; output.state === 'busy'; ) {
+    for (let tasks = 0; output.state === 'busy';) {
       const { backlog } = output;
       output.state = 'idle';
       const entries = [...Array.from({ length: tasks }, () => ['task']), askStatus];

@@ -11,8 +11,7 @@ import { signatureOf } from './signature.ts';
 
 /** What a halt order applies to. */
 export type HaltScope =
-  | { readonly kind: 'all' }
-  | { readonly kind: 'node' | 'skill' | 'tenant'; readonly name: string };
+  { readonly kind: 'all' } | { readonly kind: 'node' | 'skill' | 'tenant'; readonly name: string };
 
 interface HaltStatement {
   /** `h-` followed by 16 hex characters. */

@@ -41,7 +41,7 @@ export class FrameReader {
    * be closed.
    */
   push(chunk: Uint8Array): boolean {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#headerBytes < HEADER_BYTES) {
         at += this.#takeHeader(chunk.subarray(at));
         if (this.#headerBytes < HEADER_BYTES) return true;

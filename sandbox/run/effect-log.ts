@@ -15,8 +15,7 @@ import { WAIT } from '../capabilities/call-table.ts';
 import { printable } from '../printable.ts';
 
 export type EffectAnswer =
-  | { readonly ok: true; readonly value: Json }
-  | { readonly ok: false; readonly error: SkeinError };
+  { readonly ok: true; readonly value: Json } | { readonly ok: false; readonly error: SkeinError };
 
 /** One recorded host call and its answer. */
 export interface TapedEffect {

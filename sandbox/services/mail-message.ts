@@ -24,8 +24,14 @@ export async function recipientsOf(channel: MailChannel, note: Note): Promise<Re
     parseHeader(text, { flatten: true }).map(({ address }) => address);
   const unusable = (reason: string) =>
     failure('SERVICE_REFUSED', { service: `notify ${note.channel}`, reason });
-  // nodemailer would leave out an entry that has no address.
-  const invalid = [from, ...defaults].find((text) => !addressesIn(text).some(Boolean));
+  // nodemailer would leave out an entry that has no address. It returns a malformed address as a name.
+  const isMalformed = (text: string) =>
+    parseHeader(text, { flatten: true }).some(
+      ({ name, address }) => !address && name.includes('@'),
+    );
+  const invalid = [from, ...defaults].find(
+    (text) => !addressesIn(text).some(Boolean) || isMalformed(text),
+  );
   if (invalid !== undefined)
     return unusable(`${JSON.stringify(invalid)} in its \`from\` or \`to\` is not an address`);
   // A default recipient is an address, even if it looks like a pattern.

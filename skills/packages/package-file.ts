@@ -147,8 +147,7 @@ export function parsePackage(text: string, file: string): Result<SignedPackage> 
 }
 
 type ReadJson =
-  | { readonly ok: true; readonly value: unknown }
-  | { readonly ok: false; readonly reason: string };
+  { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly reason: string };
 
 function readJson(text: string): ReadJson {
   try {

@@ -163,7 +163,7 @@ export class PartitionRows {
     const same = `${select} AND position = ? AND id > ? ORDER BY id`;
     const later = `${select} AND position > ? AND position <= ? ORDER BY position, id`;
     let [position, id] = [after, Number.MAX_SAFE_INTEGER];
-    for (let bytes = pageBytes; bytes >= pageBytes; ) {
+    for (let bytes = pageBytes; bytes >= pageBytes;) {
       const page: Row[] = [];
       const queries = [
         [same, position, id],

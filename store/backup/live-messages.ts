@@ -83,7 +83,7 @@ function deletedAmong(
 /** Returns none unless the block consists of whole records. */
 function recordsIn(block: Buffer): readonly BlockRecord[] {
   const records: BlockRecord[] = [];
-  for (let at = 0; at < block.length; ) {
+  for (let at = 0; at < block.length;) {
     if (at + RECORD.bytesMin > block.length) return [];
     const length = block.readUInt32LE(at) & RECORD.lengthMask;
     if (length < RECORD.bytesMin || at + length > block.length) return [];

@@ -29,7 +29,7 @@ interface Source {
 /** `position` is the start of a page. */
 async function readAt({ file, logged }: Source, position: number, length: number): Promise<Buffer> {
   const bytes = Buffer.alloc(length);
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const { bytesRead } = await file.read(bytes, done, length - done, position + done);
     if (bytesRead === 0) break;
     done += bytesRead;
@@ -83,7 +83,7 @@ async function freeBytesOf(
     left--;
     return true;
   };
-  for (let trunk = header.readUInt32BE(HEADER.firstTrunk); trunk !== 0; ) {
+  for (let trunk = header.readUInt32BE(HEADER.firstTrunk); trunk !== 0;) {
     // A trunk page has the next trunk, a count, and that many page numbers.
     const page = await readAt(source, (trunk - 1) * pageBytes, pageBytes);
     const end = 8 + 4 * page.readUInt32BE(4);

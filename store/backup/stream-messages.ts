@@ -56,7 +56,7 @@ export async function* readMessages(
   upTo: number,
 ): AsyncGenerator<StreamMessage> {
   let window = 4;
-  for (let next = after + 1; next <= upTo; ) {
+  for (let next = after + 1; next <= upTo;) {
     // Asking for the next message from each sequence proves a gap, which "not found" does not.
     const starts = Array.from({ length: Math.min(window, upTo - next + 1) }, (_, at) => next + at);
     const answers = await Promise.all(

@@ -18,7 +18,7 @@ const COMPRESSED_PART = 'part.zstd';
  */
 export function partsOf(text: string, length: number): readonly string[] {
   const parts: string[] = [];
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     let end = at + length;
     if ((text.charCodeAt(end - 1) & 0xfc00) === 0xd800) end++;
     parts.push(text.slice(at, end));

@@ -116,7 +116,7 @@ export function readStreamExport(file: string): StreamExport {
   // The whole file can be longer than the longest string.
   const bytes = fs.readFileSync(file);
   const lines: string[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const found = bytes.indexOf(NEWLINE, at);
     const end = found < 0 ? bytes.length : found;
     lines.push(bytes.toString('utf8', at, end));

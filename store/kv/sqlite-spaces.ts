@@ -46,7 +46,7 @@ export function sqliteSpaces({
     return keys;
   };
   const deleteAll = async (space: string): Promise<number> => {
-    for (let total = 0; ; ) {
+    for (let total = 0; ;) {
       const keys = valueIn(await submit(0, () => success(deleteSome(space))));
       if (keys === undefined) return total;
       total += keys;

@@ -80,7 +80,7 @@ export class LogObjects {
   /** Returns an object, or undefined if any part of it is missing. */
   async get(name: string): Promise<Result<Buffer | undefined>> {
     const chunks: Uint8Array[] = [];
-    for (let count = 1; chunks.length < count; ) {
+    for (let count = 1; chunks.length < count;) {
       const found = await this.#store.last(`${name}.${chunks.length}`);
       if (!found.ok) return found;
       const bytes = found.value?.bytes;

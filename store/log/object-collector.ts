@@ -71,7 +71,7 @@ export class ObjectCollector {
   async #removeUpTo(log: string, mark: UnusedMark): Promise<void> {
     const oldest = async (): Promise<number> =>
       valueIn(await this.#store.next(log, 0))?.sequence ?? Number.POSITIVE_INFINITY;
-    for (let sequence = await oldest(); sequence <= mark.sequence; ) {
+    for (let sequence = await oldest(); sequence <= mark.sequence;) {
       const removed = await this.#store.remove(log, sequence);
       const next = await oldest();
       // The removal also fails if another node was faster.

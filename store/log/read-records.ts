@@ -58,7 +58,7 @@ async function readPart(
   limit = Number.POSITIVE_INFINITY,
 ): Promise<Result<Part>> {
   const records: LogRecord[] = [];
-  for (let sequence = after; sequence < upTo; ) {
+  for (let sequence = after; sequence < upTo;) {
     if (records.length >= limit) return success({ records, endedBy: 'limit' });
     const next = await store.next(log, sequence);
     if (!next.ok) return next;

@@ -158,7 +158,7 @@ export class LogCache {
     // After lost writes or in a recreated stream, the cursor's sequence belongs to another record.
     const isIntact =
       sequence > 0 && digestOf(valueIn(await store.next(log, sequence - 1))) === digest;
-    for (let after = isIntact ? sequence : 0; after < last.sequence; ) {
+    for (let after = isIntact ? sequence : 0; after < last.sequence;) {
       const first = valueIn(await store.next(log, after));
       if (!first) return;
       const upTo = Math.min(last.sequence, first.sequence + SEQUENCES_AT_ONCE);

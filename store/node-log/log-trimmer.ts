@@ -82,7 +82,7 @@ async function* expiredIn(options: TrimOptions, section: Section): AsyncGenerato
   // A running node appends after its last record.
   const isWritten = node === key.id && section === 'node';
   const end = (valueIn(await store.last(log))?.sequence ?? 0) - (isWritten ? 1 : 0);
-  for (let after = 0; after < end; ) {
+  for (let after = 0; after < end;) {
     const record = valueIn(await store.next(log, after));
     if (!record || record.sequence > end) return;
     const batch = valueIn(await readBatch(store, node, record));

@@ -23,7 +23,7 @@ async function read(store: LogStore) {
   const sequence = last.value?.sequence ?? 0;
   let nodes = nodesIn(last.value);
   // A record that no member wrote must not hide the list before it.
-  for (let after = 0; last.value && !last.value.bytes && after < sequence; ) {
+  for (let after = 0; last.value && !last.value.bytes && after < sequence;) {
     const next = await store.next(DIRECTORY, after);
     if (!next.ok) return next;
     if (next.value?.bytes) nodes = nodesIn(next.value);

@@ -41,7 +41,7 @@ async function startOf(source: Source, stream: string): Promise<number> {
 
 /** Ends at a gap, which a log has if records were deleted from the store. */
 async function* eventsOf(source: Source, stream: string, after = 0): AsyncGenerator<RecordedEvent> {
-  for (let last = after; ; ) {
+  for (let last = after; ;) {
     const range = { afterStreamSequence: last, limit: PAGE_EVENTS };
     const page = valueIn(await source.read(stream, range));
     if (page.length === 0) return;

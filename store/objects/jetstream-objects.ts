@@ -74,7 +74,7 @@ export async function openJetStreamObjects(
           if (head === undefined) return undefined;
           const count = Math.min(Number(Buffer.from(head).toString()) || 0, CHUNKS_MAX);
           const chunks: Uint8Array[] = [];
-          for (let bytes = 0; chunks.length < count && bytes < LIMITS.packageBytes; ) {
+          for (let bytes = 0; chunks.length < count && bytes < LIMITS.packageBytes;) {
             const chunk = (await read(`${subject}.${chunks.length}`)) ?? new Uint8Array();
             chunks.push(chunk);
             bytes += chunk.byteLength;

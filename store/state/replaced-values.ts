@@ -19,7 +19,7 @@ export class ReplacedValues {
     const pending = this.#latest.get(subject);
     this.#latest.set(subject, Math.max(revision, pending ?? 0));
     if (pending !== undefined) return;
-    for (let done = 0; done !== this.#latest.get(subject); ) {
+    for (let done = 0; done !== this.#latest.get(subject);) {
       done = this.#latest.get(subject) ?? revision;
       await this.removeUpTo(subject, done - 1).catch(() => undefined);
     }

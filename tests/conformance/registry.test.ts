@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { SkillPackage } from '../../contracts/index.ts';
 import {
@@ -124,7 +124,7 @@ describe.each(stores)('registry: %s', (_name, createStore) => {
       fc.constant('restart' as const),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 20 }), async (steps) => {
         const store = createStore();
         const model = new Map<string, string>();
         let registry = valueIn(await SkillRegistry.open(store()));

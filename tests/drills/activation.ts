@@ -136,7 +136,7 @@ async function giveUp(why: string): Promise<never> {
 }
 
 async function follow(name: string): Promise<void> {
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const next = await logs.next(name, after);
     if (next.ok && next.value) {
       after = next.value.sequence;

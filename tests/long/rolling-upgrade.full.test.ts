@@ -69,7 +69,7 @@ async function formatsInJournal(data: string) {
   const file = join(data, 'journal.db');
   const journal = valueIn(await openSqliteJournal({ ...realPorts, file }));
   const formats = new Set();
-  for (let sequence = 0, isAtEnd = false; !isAtEnd; ) {
+  for (let sequence = 0, isAtEnd = false; !isAtEnd;) {
     const page = valueIn(await journal.follow('', sequence));
     for (const { format } of page.events) formats.add(format);
     [sequence, isAtEnd] = [page.sequence, page.sequence === sequence];

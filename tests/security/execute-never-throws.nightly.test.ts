@@ -5,7 +5,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { checker, ERROR_TABLE, type Json, type StructuredOutcome } from '../../contracts/index.ts';
 import { OutcomeSchema } from '../../contracts/schemas.ts';
@@ -117,14 +117,14 @@ const allFail = (numRuns: number) => ({ seed: SEED, numRuns, timeout: HUNG_MS })
 
 describe('execute returns a structured outcome', () => {
   it(`for ${BAD_REQUESTS} requests that contain a hostile value`, async () => {
-    const property = fc.asyncProperty(badRequest, async (description) => {
+    const property = fc.property(badRequest, async (description) => {
       expect((await execute(build(description))).ok).toBe(false);
     });
     await fc.assert(property, allFail(BAD_REQUESTS));
   });
 
   it(`for ${BAD_TEXTS} malformed plan texts`, async () => {
-    const property = fc.asyncProperty(badText, async (text) => {
+    const property = fc.property(badText, async (text) => {
       expect((await execute({ target: { kind: 'plan-text', text } })).ok).toBe(false);
     });
     await fc.assert(property, allFail(BAD_TEXTS));
@@ -135,7 +135,7 @@ describe('execute returns a structured outcome', () => {
       fc.string({ unit: 'binary', maxLength: 300 }),
       fc.string({ unit: fc.constantFrom('.', '/', '@', '^', '*', '~', 'a', '1', '\0') }),
     );
-    const property = fc.asyncProperty(name, async (text) => {
+    const property = fc.property(name, async (text) => {
       expect((await execute(skill(text))).ok).toBe(false);
     });
     await fc.assert(property, allFail(BAD_NAMES));
@@ -187,7 +187,7 @@ describe('execute returns a structured outcome', () => {
   });
 
   it('that is never INTERNAL for an invalid request', async () => {
-    const property = fc.asyncProperty(badRequest, async (description) => {
+    const property = fc.property(badRequest, async (description) => {
       const outcome = await execute(build(description));
       expect(outcome.ok ? 'OK' : outcome.error.code).not.toBe('INTERNAL');
     });

@@ -38,7 +38,7 @@ afterAll(() => server.close());
  */
 function requestsIn(text: string): string[] {
   const found: string[] = [];
-  for (let rest = text; rest.includes('\r\n\r\n'); ) {
+  for (let rest = text; rest.includes('\r\n\r\n');) {
     const [head = ''] = rest.split('\r\n\r\n', 1);
     const length = Number(/^content-length: *(\d+)/im.exec(head)?.[1] ?? 0);
     found.push(head.split('\r\n', 1)[0] ?? '');

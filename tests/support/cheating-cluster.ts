@@ -95,7 +95,7 @@ export async function runWithCheaters(options: CheatOptions) {
     if (answer.kind !== 'answered' || !answer.value.result.ok) counts.failed++;
     else if (answer.value.result.value !== job + 1) wrong.add(task);
   };
-  for (let done = 0; done < jobs; ) {
+  for (let done = 0; done < jobs;) {
     await wait(
       Promise.all(Array.from({ length: Math.min(nodes, jobs - done) }, () => run(done++))),
     );

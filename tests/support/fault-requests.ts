@@ -3,7 +3,7 @@
  * replacement value. fast-check shrinks and prints the description, and `build` creates the request
  * from it.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const trapped = (target: object): object => {
   const trap = (): never => {

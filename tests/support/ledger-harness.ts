@@ -134,7 +134,7 @@ export class LedgerHarness {
   async *lines(): AsyncGenerator<string> {
     const seal = valueIn(await this.ledger.read((books) => sealOf(books, KEEPER)));
     yield canonicalJson(seal);
-    for (let after = 0; after < seal.entries; ) {
+    for (let after = 0; after < seal.entries;) {
       const page = valueIn(await this.ledger.entries(after));
       yield* page.map(canonicalJson);
       after += page.length;

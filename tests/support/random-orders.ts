@@ -79,7 +79,7 @@ export async function randomOrders(
   const acknowledged = new Set<string>();
   const [queue, past] = [[] as Order[], [] as Order[]];
   await harness.book(...NODES.map((node) => enrol(node)));
-  for (let done = 0; done < count; ) {
+  for (let done = 0; done < count;) {
     const batch = Array.from({ length: 100 }, (): Order => {
       if (past.length > 0 && next() < 0.15) return any(past);
       while (queue.length < 20) queue.push(...randomSequence());

@@ -110,7 +110,7 @@ export async function injectVirtualActorFaults(
     },
   };
   const names = Object.keys(kinds);
-  for (let passedMs = 0; passedMs < forMs; ) {
+  for (let passedMs = 0; passedMs < forMs;) {
     kinds[anyOf(names)]?.();
     const waitMs = between(50, 1_500);
     passedMs += waitMs;

@@ -34,7 +34,7 @@ export class LinkDecoder {
     invariant(bytes.byteLength > 0, 'a frame holds at least one message');
     const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength);
-    for (let at = 0; at < frame.byteLength; ) {
+    for (let at = 0; at < frame.byteLength;) {
       const sizeBytes = view.getUint32(at + AT.size, true);
       invariant(
         sizeBytes >= HEAD_BYTES && at + sizeBytes <= frame.byteLength,

@@ -19,7 +19,7 @@ function familyOf(root: number): readonly { readonly pid: string; readonly field
     return stat === '' ? [] : [{ pid, fields: stat.slice(stat.lastIndexOf(')') + 4).split(' ') }];
   });
   const family = new Set([String(root)]);
-  for (let known = 0; known < family.size; ) {
+  for (let known = 0; known < family.size;) {
     known = family.size;
     for (const { pid, fields } of all) if (family.has(fields[0] ?? '')) family.add(pid);
   }

@@ -22,7 +22,7 @@ function check(count: unknown, n: number): void {
 async function sendByComedy(actor: ComedyActor, n: number): Promise<void> {
   await actor.sendAndReceive('begin');
   let counted = Promise.resolve<unknown>(0);
-  for (let sent = 0; sent < n; ) {
+  for (let sent = 0; sent < n;) {
     for (let each = 0; each < BATCH; each++) void actor.send('item', item(sent++));
     const next = actor.sendAndReceive('reach', sent);
     await counted;

@@ -124,7 +124,7 @@ export class CrashingNode {
   /** Returns what a run and its continuations have emitted so far. */
   async streamOf(runId: RunId): Promise<readonly StreamEvent<unknown>[]> {
     const events: StreamEvent<unknown>[] = [];
-    for (let run = runId; ; ) {
+    for (let run = runId; ;) {
       const poll = { run, after: events.length, waitMs: 0 };
       const page = valueIn(await this.#request(({ runs }) => runs.streams.read(poll)));
       if (page.events.length === 0) return events;

@@ -22,7 +22,7 @@ export default (async ({ url }, ctx) => {
     }
   };
   const orders: Record<string, unknown>[] = [];
-  for (let next: string | null = url; next !== null; ) {
+  for (let next: string | null = url; next !== null;) {
     const page: Page = await read(next);
     orders.push(...page.orders);
     next = page.next;

@@ -69,7 +69,7 @@ async function exportLedger({ ask }: NodeClient, folder: string) {
     appendFileSync(fileOf(ending), lines.map((line) => `${line}\n`).join(''), { mode: 0o600 });
   write('books', [canonicalJson(seal)]);
   let lastMs = 0;
-  for (let after = 0; after < seal.entries; ) {
+  for (let after = 0; after < seal.entries;) {
     const page = (await ask<Entry[]>('entries', { after })).slice(0, seal.entries - after);
     if (page.length === 0) break;
     write('books', page.map(canonicalJson));
@@ -200,7 +200,7 @@ const compareBills = (keeper: string, statuses: JobStatuses, options: CheckOptio
   withNodes(options, async (nodes) => {
     const bills: Bill[] = [];
     for (const { ask } of nodes)
-      for (let [daysAgo, after] = [BILL_DAYS - 1, 0]; daysAgo >= 0; ) {
+      for (let [daysAgo, after] = [BILL_DAYS - 1, 0]; daysAgo >= 0;) {
         const page = await ask<Bill[]>('bills', { daysAgo, after });
         bills.push(...page.filter((bill) => bill.keeper === keeper));
         [daysAgo, after] = page.length > 0 ? [daysAgo, after + page.length] : [daysAgo - 1, 0];

@@ -209,7 +209,7 @@ async function moveTo(
     const left = await new ControlClient(data).post('/v1/leave', { release });
     if (!left.ok) return left;
   }
-  for (const untilMs = clock.monotonicMs() + Math.max(timeoutMs, START_MS); ; ) {
+  for (const untilMs = clock.monotonicMs() + Math.max(timeoutMs, START_MS); ;) {
     const now = await status();
     const isThere = now.ok && now.value.release?.folder === release;
     const isSettled = isThere && now.value.nodes.every(isSettledNode);

@@ -148,7 +148,7 @@ class Session {
   /** A cursor is valid only in the session that returned it. */
   async listTools(): Promise<Page[]> {
     const pages: Page[] = [];
-    for (let params = {}; pages.length < PAGES_MAX; ) {
+    for (let params = {}; pages.length < PAGES_MAX;) {
       const page: Page = resultOf(await this.#request('tools/list', params));
       pages.push(page);
       if (typeof page.nextCursor !== 'string') return pages;

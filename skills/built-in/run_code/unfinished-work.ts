@@ -37,12 +37,14 @@ export class UnfinishedWork {
 
   install(): void {
     const dropped = this.#dropped;
-    for (const { prototype } of [Promise, Array])
+    for (const { prototype } of [Promise, Array]) {
+      // biome-ignore lint/nursery/noFloatingPromises: The result is a prototype, not a promise.
       Object.defineProperty(prototype, CODE_AWAITED, {
         get(this: unknown) {
           return void dropped.push(Array.isArray(this) ? Promise.all(this) : this);
         },
       });
+    }
     for (const { prototype } of [Array, Map, Set]) {
       const native = prototype.forEach as Callback;
       function forEach(this: unknown, callback: Callback, self?: unknown): unknown {

@@ -156,6 +156,7 @@ export function noteSubscription(promise: unknown): void {
 export function drop<Value>(value: Value): Value {
   // The results of `new Promise` and `Promise.reject` have no task yet.
   if (value instanceof NativePromise && !tasks.has(value) && !subscribed.has(value))
+    // biome-ignore lint/nursery/noFloatingPromises: The task tracks the outcome of the promise.
     new Task().returns(value);
   const task = tasks.get(value as object);
   if (task) task.isDropped = true;

@@ -127,7 +127,7 @@ async function heal(world: World): Promise<void> {
 async function settle(world: World): Promise<void> {
   const { client, history, time } = world;
   const isAtRest = () => runsSettle(history).next().done;
-  for (let quiet = 0; quiet < 2; ) {
+  for (let quiet = 0; quiet < 2;) {
     const { length } = history.calls;
     await world.sleep(OBSERVE_MS / 2);
     const lastMs = Math.max(history.healedAtMs, history.calls.at(-1)?.fromMs ?? 0);

@@ -36,7 +36,7 @@ export async function shrink<S extends AnyScenario>(
 ): Promise<S> {
   let smallest = scenario;
   let candidates = simplificationsOf(smallest);
-  for (let at = 0; at < candidates.length; ) {
+  for (let at = 0; at < candidates.length;) {
     if (await fails(candidates[at])) {
       smallest = candidates[at];
       candidates = simplificationsOf(smallest);

@@ -59,7 +59,7 @@ async function startRuns(node: NodeProcess, key: string, count: number): Promise
 /** Waits until every run sleeps, prints the node's memory, stops the node and returns its peak. */
 async function settle(node: NodeProcess, count: number, title: string): Promise<number> {
   // The node accepts starts faster than it executes them, so most runs may still be queued.
-  for (let asleep = 0; asleep < count; ) {
+  for (let asleep = 0; asleep < count;) {
     const next = Math.min(count, asleep + 10_000);
     const haveSlept = async (): Promise<boolean> => {
       asleep = (await delay(1_000).then(node.waitingRuns)) ?? 0;

@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ApiKeys, startHttpServer } from '../../../api/http/index.ts';
 import { startControlServer } from '../../../api/index.ts';
@@ -316,7 +316,7 @@ function sorted(value: unknown): unknown {
 }
 
 const forAllLeaves = (check: (leaf: Leaf) => Promise<void>) =>
-  fc.assert(fc.asyncProperty(leaves, check), {
+  fc.assert(fc.property(leaves, check), {
     examples: EXAMPLES.map((leaf) => [leaf]),
     numRuns: EXAMPLES.length + 20,
     endOnFailure: true,

@@ -228,7 +228,7 @@ it('paginates runs without duplicates', async () => {
   const plan = { plan: 'paged', steps: [{ id: 'a', skill: 'hello', input: { name: 'x' } }] };
   const made = await Promise.all(Array.from({ length: 9 }, () => done({ plan })));
   const seen: string[] = [];
-  for (let next: string | null = ''; next !== null; ) {
+  for (let next: string | null = ''; next !== null;) {
     const page = await ask(`/v1/runs?plan=paged&limit=2${next && `&cursor=${next}`}`);
     seen.push(...page.answer.runs.map(({ id }) => id));
     next = page.answer.next;

@@ -55,8 +55,10 @@ async function mailWorld(options: SMTPServerOptions = {}, plain = false) {
     to: ['Bea <b@example.com>', 'c@example.com, d@example.com'],
     privateAddresses: true,
   };
-  const send = (more: { secret?: string; smtp?: string } = {}, id = 'run/tell/0/1') =>
-    mailer.send({ ...channel, ...more }, { ...NOTE, id });
+  const send = (
+    more: { secret?: string; smtp?: string; to?: string[] } = {},
+    id = 'run/tell/0/1',
+  ) => mailer.send({ ...channel, ...more }, { ...NOTE, id });
   const sendTo = (...to: string[]) => mailer.send(channel, { ...NOTE, id: 'run/tell/0/1', to });
   return { rejected, inbox, logins, port, send, sendTo };
 }
@@ -88,6 +90,17 @@ it('a refused recipient is a permanent failure once no other is deferred', async
   });
   expect(inbox.map(({ to }) => to)).toEqual([['b@example.com'], ['d@example.com']]);
 });
+
+it.each(['"c@example.com"', 'c@example.com, <d@example.com> Dan'])(
+  'a channel with the malformed recipient %s sends nothing',
+  async (malformed) => {
+    const { inbox, send } = await mailWorld(NO_TLS);
+    expect(await send({ to: ['b@example.com', malformed] })).toMatchObject({
+      error: { code: 'SERVICE_REFUSED', message: expect.stringContaining('is not an address') },
+    });
+    expect(inbox).toEqual([]);
+  },
+);
 
 it('a retry that drops the deferred recipient succeeds without a second mail', async () => {
   const { rejected, inbox, sendTo } = await mailWorld(NO_TLS);

@@ -12,7 +12,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeAll, expect, it } from 'vitest';
 import { ApiKeys, ROLES } from '../../../api/http/index.ts';
 import { startNode } from '../../../entry/start.ts';
@@ -170,7 +170,7 @@ withNats.describe('nuke', () => {
       'x',
     ];
     const file = fc.tuple(fc.constantFrom(...places), fc.constantFrom(...names));
-    const property = fc.asyncProperty(fc.uniqueArray(file, { maxLength: 12 }), async (wanted) => {
+    const property = fc.property(fc.uniqueArray(file, { maxLength: 12 }), async (wanted) => {
       const { path, remove } = await tempFolder();
       try {
         for (const [place, name] of wanted) {

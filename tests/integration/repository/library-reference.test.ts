@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { API } from 'typescript/unstable/sync';
+import { API } from 'typescript/sync';
 import { expect, it, onTestFinished } from 'vitest';
 import {
   ENTRY_POINTS,
@@ -166,7 +166,7 @@ function compile(modules: readonly { name: string; source: string }[]): readonly
   const api = new API({ cwd: folder });
   try {
     const [project] = api
-      .updateSnapshot({ openProjects: [join(folder, 'tsconfig.json')] })
+      .createSnapshot({ openProjects: [join(folder, 'tsconfig.json')] })
       .getProjects();
     if (!project) throw new Error('The compiler did not open the project.');
     const { program } = project;

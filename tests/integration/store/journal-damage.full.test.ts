@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { RecordedEvent } from '../../../contracts/index.ts';
 import type { SqliteJournal } from '../../../store/index.ts';
@@ -179,7 +179,7 @@ describe('flipped bits', () => {
   ] as const)('in %s never yield wrong events', async (_what, copy, suffix, expected, numRuns) => {
     const seen = new Set<string>();
     await fc.assert(
-      fc.asyncProperty(flips, async (flip) => {
+      fc.property(flips, async (flip) => {
         const file = copy();
         flipIn(file + suffix, flip);
         seen.add(await expectTruthOrTypedFailure(file, expected()));
@@ -201,7 +201,7 @@ describe('flipped bits', () => {
 
   test('in several places at once never yield wrong events', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(flips, { minLength: 2, maxLength: 30 }), async (many) => {
+      fc.property(fc.array(flips, { minLength: 2, maxLength: 30 }), async (many) => {
         const file = closedCopy();
         for (const flip of many) flipIn(file, flip);
         await expectTruthOrTypedFailure(file, truth);

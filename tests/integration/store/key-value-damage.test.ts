@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { KeyValueEntry } from '../../../contracts/index.ts';
 import type { SqliteKeyValue } from '../../../store/index.ts';
@@ -102,7 +102,7 @@ describe('a damaged key-value store', () => {
     const seen = new Set<string>();
     const places = fc.noBias(fc.nat(2 ** 31 - 1));
     await fc.assert(
-      fc.asyncProperty(places, fc.nat(7), async (place, bit) => {
+      fc.property(places, fc.nat(7), async (place, bit) => {
         const file = copy();
         flipBit(file, { byte: place % fs.statSync(file).size, bit });
         seen.add(await expectTruthOrTypedFailure(file));

@@ -137,7 +137,7 @@ export function bytesOfRun(frames: readonly Frame[], draw: Draw): Uint8Array[] {
 /** Splits the bytes at random points, as a pipe may. */
 function chunks(bytes: Uint8Array, draw: Draw): Uint8Array[] {
   const parts: Uint8Array[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = 1 + draw.below(draw.pick([8, 200, 4_000]));
     parts.push(bytes.slice(at, at + size));
     at += size;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { contractOf } from '../../../actors/index.ts';
 import type { ResourceLimits, SkillManifest } from '../../../contracts/index.ts';
@@ -41,8 +41,8 @@ const manifestOf = (resources: object, asked: object): SkillManifest => ({
 });
 
 describe('the contract of a call', () => {
-  it('takes the smallest value of each limit from the manifest and all limits, in any order', () => {
-    fc.assert(
+  it('takes the smallest value of each limit from the manifest and all limits, in any order', async () => {
+    await fc.assert(
       fc.property(limits, fc.array(ceiling, { maxLength: 4 }), (resources, ceilings) => {
         const grants = grantsFrom(undefined);
         const contract = contractOf(manifestOf(resources, {}), { grants, ceilings });
@@ -62,8 +62,8 @@ describe('the contract of a call', () => {
     );
   });
 
-  it('grants exactly what the manifest requests, the caller grants and no limit withholds', () => {
-    fc.assert(
+  it('grants exactly what the manifest requests, the caller grants and no limit withholds', async () => {
+    await fc.assert(
       fc.property(
         capabilities,
         capabilities,

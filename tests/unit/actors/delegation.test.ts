@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type CallSite, nodesFor } from '../../../actors/delegation/placement.ts';
 import { verifierActor } from '../../../actors/index.ts';
@@ -580,10 +580,10 @@ describe('node selection', () => {
     expect([...nodesFor(site({ members, canRunHere: false }))].sort()).toEqual(['n-3', 'n-4']);
   });
 
-  it('spreads tasks, is stable for one task, and puts suspected and avoided nodes last', () => {
+  it('spreads tasks, is stable for one task, and puts suspected and avoided nodes last', async () => {
     const members = ['n-0', 'n-1', 'n-2', 'n-3'].map((node) => member(node));
     const firsts = new Set<string | undefined>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), fc.constantFrom('n-1', 'n-2', 'n-3'), (task, last) => {
         const away = { task, members, place: { elsewhere: true } };
         const order = nodesFor(site(away));

@@ -127,7 +127,7 @@ const workflowHost = (replayMs: number) => (): SimulatedSkill => {
 async function runWorkflow({ lanes, system }, tenant: string, pauseMs: number) {
   const session = lanes.open({ skill, tenant, contract });
   let losses = 0;
-  for (let handled = 0, from = 0; handled < 4; ) {
+  for (let handled = 0, from = 0; handled < 4;) {
     const isReplay = from < handled;
     const inputs = Array.from({ length: isReplay ? handled : 1 }, () => [0, '{}']);
     const report = await session.activate({ from, inputs, isReplay });

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { FAULTS, type FaultPlan, loadProfile, readFaultPlan } from '../../../chaos/index.ts';
@@ -75,8 +75,8 @@ describe('an invalid fault plan', () => {
     expect(problemIn(text)).toContain(place);
   });
 
-  it('never makes the parser throw', () => {
-    fc.assert(
+  it('never makes the parser throw', async () => {
+    await fc.assert(
       fc.property(fc.string({ maxLength: 200 }), (text) => {
         expect(typeof readFaultPlan(text, 'plan.yaml').ok).toBe('boolean');
       }),
@@ -142,9 +142,9 @@ faults:
     expect(of(1)).not.toEqual(of(2));
   });
 
-  it('affects no more nodes at once than the blast radius allows', () => {
+  it('affects no more nodes at once than the blast radius allows', async () => {
     const plan = planIn(text);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(10_000), (seed) => {
         const events = scheduleOf(plan, layout, seededRandom(seed));
         for (const { atMs } of events) {

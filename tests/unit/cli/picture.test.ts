@@ -1,5 +1,5 @@
 /** The SVG graph of a plan: boxes do not overlap, and no edge crosses a box. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type DrawnStep, pictureOf } from '../../../cli/runs/picture.ts';
 
@@ -12,8 +12,8 @@ const steps = fc
     }),
   );
 
-it('draws each step once, to the right of its dependencies, without overlaps', () => {
-  fc.assert(
+it('draws each step once, to the right of its dependencies, without overlaps', async () => {
+  await fc.assert(
     fc.property(steps, (drawn) => {
       const picture = pictureOf('a "plan"', drawn);
       expect(picture).not.toContain('<b>');

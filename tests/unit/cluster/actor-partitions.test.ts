@@ -208,7 +208,7 @@ describe('a partition in a cluster', () => {
     kill(made);
     server.logs.data.rollBack(1e6);
     const logged = [];
-    for (let next = server.logs.partitions.next(LOG, 0); next; ) {
+    for (let next = server.logs.partitions.next(LOG, 0); next;) {
       logged.push(...(Buffer.from(next.bytes).toString().match(/v\d+/g) ?? []));
       next = server.logs.partitions.next(LOG, next.sequence);
     }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom, simulatedIdentity, simulatedKey } from '../../../chaos/environment/index.ts';
 import { BroadcastQueue, retransmitLimit } from '../../../cluster/membership/broadcast-queue.ts';
@@ -48,8 +48,8 @@ const statuses = fc.constantFrom<MemberStatus>('alive', 'suspect', 'dead', 'left
 const reports = fc.record({ status: statuses, incarnation: fc.nat(5) });
 
 describe('report precedence', () => {
-  it('does not depend on arrival order', () => {
-    fc.assert(
+  it('does not depend on arrival order', async () => {
+    await fc.assert(
       fc.property(fc.array(reports, { minLength: 1, maxLength: 8 }), fc.nat(), (list, seed) => {
         const last = (order: typeof list) =>
           order.reduce((known, next) => (overrides(next, known) ? next : known));
@@ -321,9 +321,9 @@ describe('a gossip message', () => {
     expect(decodeGossip(encodeGossip({ ...base, said: [bytesOf(own)] } as never)).ok).toBe(true);
   });
 
-  it('never makes the decoder throw, whatever its bytes', () => {
+  it('never makes the decoder throw, whatever its bytes', async () => {
     const valid = encodeGossip({ kind: 'sync', said, known: null, isReply: true });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 64 }),
         fc.nat(valid.length - 1),

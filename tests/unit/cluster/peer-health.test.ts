@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PeerHealth } from '../../../cluster/membership/peer-health.ts';
 import type { NodeId } from '../../../contracts/index.ts';
@@ -43,8 +43,8 @@ it('lowers the score with each missed probe and recovers', () => {
   expect(back?.score).toBeGreaterThan(0.95);
 });
 
-it('keeps the score between 0 and 1, and ignores an ack for another probe', () => {
-  fc.assert(
+it('keeps the score between 0 and 1, and ignores an ack for another probe', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.nat(900), { nil: undefined })), (answers) => {
       const score = reportAfter(answers)?.score ?? 1;
       expect(score).toBeGreaterThanOrEqual(0);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Candidate, place, weightUnderLoad } from '../../../cluster/index.ts';
 
@@ -27,16 +27,16 @@ const candidates = names.chain((all) =>
 );
 
 describe('placement', () => {
-  it('does not depend on the order of the candidates', () => {
-    fc.assert(
+  it('does not depend on the order of the candidates', async () => {
+    await fc.assert(
       fc.property(fc.string(), candidates, (key, all) => {
         expect(place(key, all.toReversed())).toEqual(place(key, all));
       }),
     );
   });
 
-  it('keeps the order of the other nodes when a node joins or leaves', () => {
-    fc.assert(
+  it('keeps the order of the other nodes when a node joins or leaves', async () => {
+    await fc.assert(
       fc.property(candidates, (all) => {
         const newcomer = node('the newcomer', 1);
         for (const key of keys(40)) {

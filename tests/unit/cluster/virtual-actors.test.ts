@@ -1,6 +1,6 @@
 /** Virtual actors on simulated nodes: state, handover, reminders and addresses. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { SimulatedLife } from '../../../chaos/environment/index.ts';
 import {
@@ -491,8 +491,8 @@ describe('a reminder', () => {
 });
 
 describe('the address of a virtual actor', () => {
-  it('round-trips the kind and any key', () => {
-    fc.assert(
+  it('round-trips the kind and any key', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme', minLength: 1, maxLength: 12 }), (key) => {
         const address = formatVirtualAddress({ kind: 'k', key });
         expect(parseVirtualAddress(address)).toEqual(success({ kind: 'k', key }));

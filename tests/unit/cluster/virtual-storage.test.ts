@@ -1,5 +1,5 @@
 /** The ordered key-value storage of a virtual actor. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { defineVirtualActor } from '../../../cluster/index.ts';
 import { type StorageRange, type VirtualStorage, valueIn } from '../../../contracts/index.ts';
@@ -72,7 +72,7 @@ function rangeOf(
 it('behaves like a sorted map, within a turn, across pipelined turns and after failed ones', async () => {
   const { use, run } = await shelves();
   let actors = 0;
-  const property = fc.asyncProperty(fc.array(turns, { maxLength: 8 }), async (script) => {
+  const property = fc.property(fc.array(turns, { maxLength: 8 }), async (script) => {
     const actor = `k\0${actors++}`;
     let model = new Map<string, number>();
     const [asks, expected, seen]: [Promise<unknown>[], unknown[], unknown[]] = [[], [], []];

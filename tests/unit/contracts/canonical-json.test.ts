@@ -1,13 +1,13 @@
 import canonicalize from 'canonicalize';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { canonicalJson, checkedCanonicalJson, type Json } from '../../../contracts/index.ts';
 
 const json = fc.jsonValue({ noUnicodeString: false, maxDepth: 5 });
 
 describe('canonical JSON', () => {
-  test('matches the canonicalize package for any JSON value', () => {
-    fc.assert(
+  test('matches the canonicalize package for any JSON value', async () => {
+    await fc.assert(
       fc.property(json, (value) => {
         expect(checkedCanonicalJson(value, 'v')).toEqual({ ok: true, value: canonicalize(value) });
       }),
@@ -15,16 +15,16 @@ describe('canonical JSON', () => {
     );
   });
 
-  test('is the same on the unchecked path, at any depth', () => {
-    fc.assert(fc.property(json, (value) => canonicalJson(value) === canonicalize(value)));
+  test('is the same on the unchecked path, at any depth', async () => {
+    await fc.assert(fc.property(json, (value) => canonicalJson(value) === canonicalize(value)));
     const deep = Array.from({ length: 2_000 }).reduce<Json>((inner) => ({ b: inner, a: 1 }), 0);
     expect(canonicalJson(deep)).toBe(canonicalize(deep));
     expect(canonicalJson({ b: '\ud800', a: undefined })).toBe('{"b":"\\ud800"}');
   });
 
-  test('round-trips every value except for the sign of zero', () => {
+  test('round-trips every value except for the sign of zero', async () => {
     const unsigned = (_key: string, value: unknown) => (Object.is(value, -0) ? 0 : value);
-    fc.assert(
+    await fc.assert(
       fc.property(json, (value) => {
         const text = checkedCanonicalJson(value, 'v');
         const expected = JSON.parse(JSON.stringify(value, unsigned));
@@ -33,8 +33,8 @@ describe('canonical JSON', () => {
     );
   });
 
-  test('does not depend on the order in which keys were set', () => {
-    fc.assert(
+  test('does not depend on the order in which keys were set', async () => {
+    await fc.assert(
       fc.property(fc.dictionary(fc.string({ unit: 'grapheme' }), fc.integer()), (record) => {
         const reversed = Object.fromEntries(Object.entries(record).reverse());
         expect(checkedCanonicalJson(reversed, 'v')).toEqual(checkedCanonicalJson(record, 'v'));
@@ -87,7 +87,7 @@ describe('canonical JSON', () => {
   });
 });
 
-test('canonical JSON matches the reference implementation for Unicode and numeric keys', () => {
+test('canonical JSON matches the reference implementation for Unicode and numeric keys', async () => {
   const key = fc.oneof(
     fc.string({ unit: 'grapheme' }),
     fc.nat().map(String),
@@ -107,7 +107,7 @@ test('canonical JSON matches the reference implementation for Unicode and numeri
       ),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(data, (value) => {
       expect(canonicalJson(value)).toBe(canonicalize(value));
     }),

@@ -1,5 +1,5 @@
 /** The fast encoders agree with those that they stand in for. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { encodeValue, jsonEndingWith, keepEncoded } from '../../../contracts/index.ts';
 import { encodeLikelyPlain } from '../../../contracts/values/encode-plain.ts';
@@ -16,7 +16,7 @@ function agrees(value) {
   expect(outcomeOf(encodeLikelyPlain, value)).toEqual(outcomeOf(encodeValue, value));
 }
 
-it('encodes or refuses any value as `encodeValue` does', () => {
+it('encodes or refuses any value as `encodeValue` does', async () => {
   const key = fc.constantFrom(
     'a',
     'b',
@@ -30,7 +30,7 @@ it('encodes or refuses any value as `encodeValue` does', () => {
   const values = [fc.constantFrom(1.5, -0, Number.NaN, 'text', '\udc00', true, null, undefined)];
   const rich = { withDate: true, withMap: true, withSparseArray: true, withNullPrototype: true };
   const anything = fc.oneof(fc.jsonValue(), fc.anything({ key, values, maxKeys: 2, ...rich }));
-  fc.assert(fc.property(anything, agrees), { numRuns: 3_000, seed: 1 });
+  await fc.assert(fc.property(anything, agrees), { numRuns: 3_000, seed: 1 });
 });
 
 it('has the same limit on nesting', () => {

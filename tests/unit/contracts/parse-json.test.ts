@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseJson } from '../../../contracts/index.ts';
 import { isExactNumber, parseKeepingDigits } from '../../../contracts/values/exact-number.ts';
@@ -43,13 +43,13 @@ describe('a written number', () => {
     expect(isExactNumber(literal)).toBe(false);
   });
 
-  it('is exact if JavaScript wrote it', () => {
+  it('is exact if JavaScript wrote it', async () => {
     const doubles = fc.double({ noNaN: true, noDefaultInfinity: true });
-    fc.assert(fc.property(doubles, (value) => isExactNumber(JSON.stringify(value))));
+    await fc.assert(fc.property(doubles, (value) => isExactNumber(JSON.stringify(value))));
   });
 
-  it('is an exact integer only if the same digits are written back', () => {
-    fc.assert(
+  it('is an exact integer only if the same digits are written back', async () => {
+    await fc.assert(
       fc.property(fc.bigInt(-(2n ** 66n), 2n ** 66n), (id) => {
         expect(isExactNumber(String(id))).toBe(String(Number(id)) === String(id));
       }),
@@ -111,11 +111,11 @@ describe('parseJson', () => {
     expect(errorOf(`"${'abcdefgh\\n'.repeat(1e6)}"`)).toBeUndefined();
   });
 
-  it('judges a short text as it judges the same text with padding', () => {
+  it('judges a short text as it judges the same text with padding', async () => {
     const number = fc.oneof(fc.bigInt(-(2n ** 70n), 2n ** 70n), fc.double()).map(String);
     const key = fc.constantFrom('a', 'b', '1', '__proto__');
     const member = fc.tuple(key, fc.oneof(number, fc.json({ maxDepth: 1 })));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(member, { maxLength: 3 }), (members) => {
         const text = `{${members.map(([name, value]) => `"${name}":${value}`).join()}}`;
         expect(JSON.stringify(parseJson(text))).toBe(JSON.stringify(parseJson(text.padEnd(2_000))));
@@ -123,10 +123,10 @@ describe('parseJson', () => {
     );
   });
 
-  it('agrees with JSON.parse about the syntax of damaged documents', () => {
+  it('agrees with JSON.parse about the syntax of damaged documents', async () => {
     const piece = fc.constantFrom(...'{}[]",:\\ \n-+.eE01u', 'null', '');
     const edits = fc.array(fc.tuple(fc.nat(), fc.nat(2), piece), { maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.json(), edits, (json, changes) => {
         const text = changes.reduce((each, [place, length, insert]) => {
           const at = place % (each.length + 1);

@@ -3,7 +3,7 @@
  * what its writer wrote. Frames, gossip, packages, paths and journals have their own fuzz tests.
  */
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { pageStartOf } from '../../../api/http/run-cursors.ts';
 import { readInvitation } from '../../../cluster/join/invitation.ts';
@@ -57,8 +57,8 @@ const mutationsOf = (...valid: readonly string[]): fc.Arbitrary<string> =>
       }, first),
     );
 
-function forAll<T>(values: fc.Arbitrary<T>, check: (value: T) => unknown): void {
-  fc.assert(
+async function forAll<T>(values: fc.Arbitrary<T>, check: (value: T) => unknown): Promise<void> {
+  await fc.assert(
     fc.property(values, (value) => void check(value)),
     RUNS,
   );
@@ -68,13 +68,13 @@ const KEY = keyText(new Uint8Array(32).fill(7));
 const SCOPE = { input: { a: [1, { b: 'x' }], n: 2, s: 'text' }, steps: { one: null }, index: 0 };
 
 describe('what a parser accepts is written back to the same value', () => {
-  function roundTrip<T>(
+  async function roundTrip<T>(
     valid: readonly string[],
     read: (text: string) => T | undefined,
     write: (value: T) => string,
-  ): void {
+  ): Promise<void> {
     for (const text of valid) expect(read(text)).toBeDefined();
-    forAll(mutationsOf(...valid), (text) => {
+    await forAll(mutationsOf(...valid), (text) => {
       const value = read(text);
       if (value !== undefined) expect(read(write(value))).toEqual(value);
     });
@@ -82,8 +82,8 @@ describe('what a parser accepts is written back to the same value', () => {
   const accepted = <T>(result: { ok: true; value: T } | { ok: false }) =>
     result.ok ? result.value : undefined;
 
-  test('sizes', () => {
-    roundTrip(
+  test('sizes', async () => {
+    await roundTrip(
       ['512MiB', '1.5 GB', '0.001kB', '9007.199254740991TB', '8000.000000000001TB'],
       parseSize,
       formatSize,
@@ -92,31 +92,33 @@ describe('what a parser accepts is written back to the same value', () => {
   test('a size that a number cannot hold exactly is refused', () => {
     expect(parseSize('9007.199254740993TB')).toBeUndefined();
   });
-  test('durations', () => {
-    roundTrip(['500ms', '90s', '7d'], timeSpan.read, (value) => timeSpan.write(value).join(''));
+  test('durations', async () => {
+    await roundTrip(['500ms', '90s', '7d'], timeSpan.read, (value) =>
+      timeSpan.write(value).join(''),
+    );
   });
-  test('actor addresses', () => {
-    roundTrip(
+  test('actor addresses', async () => {
+    await roundTrip(
       ['skein://n-1/main/root/a.b/42'],
       (text) => accepted(parseAddress(text)),
       formatAddress,
     );
   });
-  test('virtual actor addresses', () => {
+  test('virtual actor addresses', async () => {
     const valid = ['skein://cart/a%2Fb%F0%9F%98%80', `skein://cart/${'é'.repeat(512)}`];
-    roundTrip(valid, (text) => accepted(parseVirtualAddress(text)), formatVirtualAddress);
+    await roundTrip(valid, (text) => accepted(parseVirtualAddress(text)), formatVirtualAddress);
   });
-  test('run cursors', () => {
-    roundTrip(['1798400000000.25_run-00ff'], parseCursor, cursorAfter);
+  test('run cursors', async () => {
+    await roundTrip(['1798400000000.25_run-00ff'], parseCursor, cursorAfter);
   });
-  test('public keys', () => {
-    roundTrip([KEY], parseKeyText, keyText);
+  test('public keys', async () => {
+    await roundTrip([KEY], parseKeyText, keyText);
   });
-  test('journal head files', () => {
-    roundTrip([headRecord({ count: 3, hash: 'ab'.repeat(32) })], parseHeadRecord, headRecord);
+  test('journal head files', async () => {
+    await roundTrip([headRecord({ count: 3, hash: 'ab'.repeat(32) })], parseHeadRecord, headRecord);
   });
-  test('keys of the shared state', () => {
-    forAll(mutationsOf('a=3d.b'), (text) => {
+  test('keys of the shared state', async () => {
+    await forAll(mutationsOf('a=3d.b'), (text) => {
       const key = text.toWellFormed();
       const encoded = key.replaceAll(/[^\w-]/gu, (each) =>
         Buffer.from(each).toString('hex').replaceAll(/../g, '=$&'),
@@ -124,7 +126,7 @@ describe('what a parser accepts is written back to the same value', () => {
       expect(decodeKey(encoded)).toBe(key);
     });
   });
-  test('the value of every setting', () => {
+  test('the value of every setting', async () => {
     const kinds = new Set(
       settingNames('rules', 'node', 'cluster', 'start').map((name) => settingOf(name).kind),
     );
@@ -139,7 +141,7 @@ describe('what a parser accepts is written back to the same value', () => {
       'a/b',
       KEY,
     );
-    forAll(texts, (text) => {
+    await forAll(texts, (text) => {
       for (const kind of kinds) {
         const value = kind.read(text, '/');
         const written = value === undefined ? [] : kind.write(value);
@@ -151,11 +153,11 @@ describe('what a parser accepts is written back to the same value', () => {
 });
 
 describe('a parser returns a value or a typed error', () => {
-  test('plan references', () => {
+  test('plan references', async () => {
     const templates = ['input.a[1].b', 'input["s"]', 'steps.one', 'index'].map(
       (path) => `\${${path}}`,
     );
-    forAll(mutationsOf(...templates, templates.join(' and ')), (text) => {
+    await forAll(mutationsOf(...templates, templates.join(' and ')), (text) => {
       const references = Array.from(referencesIn(text, ''), ({ reference }) => reference);
       const resolved = resolveReferences(text, SCOPE);
       if (!resolved.ok) expect(references).toContain(resolved.reference);
@@ -164,13 +166,13 @@ describe('a parser returns a value or a typed error', () => {
     });
   });
 
-  test('conditions', () => {
+  test('conditions', async () => {
     const valid = [
       'input.n > 1 && size(input.a) == 2',
       'input["s"].contains("x") || !has(input.b)',
       'input.a[0] in [1, 2]',
     ];
-    forAll(mutationsOf(...valid), (text) => {
+    await forAll(mutationsOf(...valid), (text) => {
       const result = holds(text, SCOPE, 'step');
       if (result.ok)
         expect([typeof result.value, conditionProblem(text)]).toEqual(['boolean', undefined]);
@@ -180,7 +182,7 @@ describe('a parser returns a value or a typed error', () => {
     });
   });
 
-  test('invitations, also with a correct checksum', () => {
+  test('invitations, also with a correct checksum', async () => {
     const fields = { cluster: 'c', nats: 'nats://h:1', by: KEY, from: 'a', seed: KEY, name: 'b' };
     const invitationOf = (json: string): string => {
       const text = `skein-invitation-${Buffer.from(json).toString('base64url')}`;
@@ -188,41 +190,41 @@ describe('a parser returns a value or a typed error', () => {
     };
     const valid = invitationOf(JSON.stringify(fields));
     expect(readInvitation(valid)).toEqual({ ok: true, value: fields });
-    forAll(mutationsOf(valid), (text) =>
+    await forAll(mutationsOf(valid), (text) =>
       expect(readInvitation(text).ok).toBe(text.trim() === valid),
     );
-    forAll(mutationsOf(JSON.stringify(fields)), (json) => {
+    await forAll(mutationsOf(JSON.stringify(fields)), (json) => {
       const read = readInvitation(invitationOf(json));
       if (read.ok) expect(read.value).toEqual(JSON.parse(json.toWellFormed()));
       else expect(read.error.code).toBe('INVITATION_REFUSED');
     });
   });
 
-  test('member lists account for every line', () => {
-    forAll(mutationsOf(`# members\n${KEY} alpha\n\n${KEY} beta`), (text) => {
+  test('member lists account for every line', async () => {
+    await forAll(mutationsOf(`# members\n${KEY} alpha\n\n${KEY} beta`), (text) => {
       const { lines, wrong } = parseMemberList(text);
       const entries = text.split('\n').filter((line) => /^\s*[^\s#]/.test(line));
       expect(lines.length + wrong.length).toBe(entries.length);
     });
   });
 
-  test('NATS URLs never show their password', () => {
-    forAll(mutationsOf('-'), (noise) => {
+  test('NATS URLs never show their password', async () => {
+    await forAll(mutationsOf('-'), (noise) => {
       const urls = `nats://user:first${noise}second@host:4222,nats://other:4222`;
       expect(withoutPassword(urls)).not.toMatch(/first|second/);
       expect(userInfoOf(urls)?.user).toBe('user');
     });
   });
 
-  test('page cursors', () => {
-    forAll(mutationsOf('slowest~12.5~1798400000000_run-00ff', '1798400000000-3'), (text) => {
+  test('page cursors', async () => {
+    await forAll(mutationsOf('slowest~12.5~1798400000000_run-00ff', '1798400000000-3'), (text) => {
       const start = pageStartOf(text, text.startsWith('slowest') ? 'slowest' : 'newest');
       if (!start.ok) expect(start.error.code).toBe('ARGUMENT_INVALID');
     });
   });
 
-  test('backup addresses', () => {
-    forAll(
+  test('backup addresses', async () => {
+    await forAll(
       mutationsOf('s3+https://host/bucket/prefix', 'file:///backups/a', 'backups/a'),
       (text) => {
         const archive = archiveAt(text);

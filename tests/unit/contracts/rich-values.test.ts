@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { canonicalJson, decodeValue, encodeThrown, encodeValue } from '../../../contracts/index.ts';
 import { stringifyValue } from '../../../contracts/values/rich-values.ts';
 
 const roundTrip = (value) => decodeValue(JSON.parse(canonicalJson(encodeValue(value))));
 
-it('every supported value survives its JSON form', () => {
+it('every supported value survives its JSON form', async () => {
   const key = fc.oneof(fc.string(), fc.constantFrom('$skein', 'value', '__proto__'));
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(
@@ -19,7 +19,7 @@ it('every supported value survives its JSON form', () => {
       fc.array(tie('value')).map((items) => new Set(items)),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(value, (given) => {
       expect(roundTrip(given)).toEqual(given);
       expect(stringifyValue(given)).toBe(JSON.stringify(encodeValue(given)));
@@ -43,8 +43,8 @@ it.each([
   );
 });
 
-it('bytes are standard base64', () => {
-  fc.assert(
+it('bytes are standard base64', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       expect(encodeValue(bytes).value).toBe(Buffer.from(bytes).toString('base64'));
     }),

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   checkedJson,
@@ -83,7 +83,7 @@ test.each([
   });
 });
 
-test('any thrown value can be stored and shortened to any length', () => {
+test('any thrown value can be stored and shortened to any length', async () => {
   const values = fc.anything({
     withMap: true,
     withSet: true,
@@ -91,7 +91,7 @@ test('any thrown value can be stored and shortened to any length', () => {
     withDate: true,
     withTypedArray: true,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.nat(400), (value, length) => {
       const json = encodeThrown(errorWith({ value }));
       expect(checkedJson(json, 'thrown').ok).toBe(true);

@@ -1,5 +1,5 @@
 /** Text as editors and shells save it, from its bytes to the value of a YAML document. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { decodeText } from '../../../contracts/index.ts';
@@ -24,16 +24,16 @@ const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
 const read = (text: string) => readDocument(text, (value) => ({ ok: true, value }));
 
 describe('decodeText', () => {
-  it('gives the same text in every Unicode encoding, with or without a byte order mark', () => {
-    fc.assert(
+  it('gives the same text in every Unicode encoding, with or without a byte order mark', async () => {
+    await fc.assert(
       fc.property(line, saved, (text, [encode, mark]) => {
         expect(decodeText(encode(mark + text))).toEqual({ ok: true, text });
       }),
     );
   });
 
-  it('never substitutes a character for bytes that it cannot decode', () => {
-    fc.assert(
+  it('never substitutes a character for bytes that it cannot decode', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
         const decoded = decodeText(bytes);
         if (!decoded.ok) return void expect(decoded.reason).toMatch(/UTF-/);
@@ -82,7 +82,7 @@ describe('linesOf', () => {
   it('gives the same lines in every Unicode encoding and for every chunk size', async () => {
     const lines = fc.array(line, { minLength: 1, maxLength: 4 });
     await fc.assert(
-      fc.asyncProperty(lines, saved, fc.integer({ min: 1, max: 40 }), async (all, how, size) => {
+      fc.property(lines, saved, fc.integer({ min: 1, max: 40 }), async (all, how, size) => {
         const [encode, mark] = how;
         const found = await Array.fromAsync(linesOf(inChunks(encode(mark + all.join('\n')), size)));
         expect(found.map((each) => each.ok && each.text.replace(/\n$/, ''))).toEqual(all);
@@ -183,9 +183,9 @@ describe('a YAML document', () => {
     expect(read(stringify(value).replaceAll('\n', ending))).toEqual({ ok: true, value });
   });
 
-  it('gives the value of any JSON text, and an error or a value for any other text', () => {
+  it('gives the value of any JSON text, and an error or a value for any other text', async () => {
     const pieces = fc.constantFrom(...':-#|>"\'[]{},&*!?\n\t \u00a0a1', '\n  ', ': ', '- ');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.json({ stringUnit: 'binary' }), fc.array(pieces), (json, junk) => {
         expect(read(json)).toEqual({ ok: true, value: JSON.parse(json) });
         const damaged = read(junk.join(''));

@@ -1,5 +1,5 @@
 /** Tests document indexes through their skills, without a sandbox. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LIMITS, type TenantId, valueIn } from '../../../contracts/index.ts';
 import type { Embedder } from '../../../features/ai/memory/entry-vectors.ts';
@@ -99,7 +99,7 @@ it('replaces a document, drops its surplus passages, and reports progress', asyn
 it('splits any text into well-formed passages without losing a character', () => {
   const unit = fc.constantFrom('a', 'word', ' ', '. ', '\n\n', '😀', '港口。', 'x'.repeat(150));
   return fc.assert(
-    fc.asyncProperty(fc.string({ unit, size: 'large' }), async (text) => {
+    fc.property(fc.string({ unit, size: 'large' }), async (text) => {
       const texts: string[] = [];
       const index = async ({ passages }: { passages: { text: string }[] }) => {
         texts.push(...passages.map((each) => each.text));

@@ -1,5 +1,5 @@
 /** Tests how agent memory is searched and packed into a token budget. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { countTokens } from 'gpt-tokenizer/encoding/o200k_base';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
@@ -72,7 +72,7 @@ it('handles pathological text: long runs of combining marks, and characters that
   expect(lineOf({ text: 'one\u0085two\u001ethree\n- four' })).toBe('- one two three - four\n');
 });
 
-it('never exceeds the token budget, as a model counts the whole text', FULL, () => {
+it('never exceeds the token budget, as a model counts the whole text', FULL, async () => {
   const text = fc.oneof(
     fc.string({ unit: 'binary', maxLength: 60 }),
     fc.lorem({ maxCount: 12 }),
@@ -87,7 +87,7 @@ it('never exceeds the token budget, as a model counts the whole text', FULL, () 
   );
   const plain = { disallowedSpecial: new Set<string>() };
   const time = fc.integer({ min: 0, max: Date.UTC(9999, 11, 31) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { maxLength: 12 }), fc.nat(120), time, (texts, maxTokens, atMs) => {
       const facts = texts.map((each, at) => ({
         ...fact(`${at}`, each, countTokens(lineOf({ text: each }), plain)),
@@ -140,11 +140,11 @@ it('ranks a much newer fact above one that matches slightly better', () => {
   expect([1, 365].map(firstAfter)).toEqual(['tea', 'soup']);
 });
 
-it('keeps every pinned fact in a stable order, or says how many tokens they need', () => {
+it('keeps every pinned fact in a stable order, or says how many tokens they need', async () => {
   const sizes = fc.array(
     fc.record({ tokens: fc.integer({ min: 1, max: 30 }), pinned: fc.boolean() }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.nat(150), (all, maxTokens) => {
       const facts = all.map((each, at) => ({ ...fact(`f${at}`), ...each }));
       const pinned = facts.filter((each) => each.pinned);
@@ -184,7 +184,7 @@ it('ignores a very common word beside a rare one, unless it is all that the quer
 it(
   'finds the same neighbours as a brute-force search, for any dimension, filter and deletions',
   FULL,
-  () => {
+  async () => {
     const dot = (one: Float32Array, other: Float32Array) =>
       one.reduce((sum, value, at) => sum + value * (other[at] ?? 0), 0);
     const cases = fc.record({
@@ -194,7 +194,7 @@ it(
       spread: fc.constantFrom(0.01, 100),
       limit: fc.integer({ min: 1, max: 40 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(cases, ({ seed, dimensions, spread, limit }) => {
         const random = seededRandom(seed);
         const vector = () =>

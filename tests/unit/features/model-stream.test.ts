@@ -2,7 +2,7 @@
  * A streamed model response yields the same text however it is chunked, and a secret split across
  * chunks is still redacted.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { EventReader } from '../../../features/ai/models/event-reader.ts';
 import { WordStream } from '../../../features/ai/models/word-stream.ts';
@@ -29,13 +29,13 @@ function streamThrough(
   return told;
 }
 
-it('yields the same text for any chunking and any line ends', () => {
+it('yields the same text for any chunking and any line ends', async () => {
   const piece = fc.oneof(
     fc.string({ unit: 'grapheme' }),
     fc.constantFrom('sk-123456', '7890abcdef', ' ', '\u2028', '\u2029', '\n'),
   );
   const separators = fc.constantFrom('\n\n', '\r\n\r\n', '\r\r', '\n');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece), fc.array(fc.nat()), separators, (pieces, cuts, separator) => {
       const told = streamThrough(pieces, cuts, { separator });
       expect(told.join('')).toBe(pieces.join('').replaceAll(SECRET, '[secret]'));

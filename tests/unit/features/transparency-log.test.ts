@@ -73,7 +73,7 @@ it('proves inclusion at every size, across tile boundaries', FULL, () => {
       const [, ...path] = log.proofOf(index).split('\n\n')[0]?.split('\n').slice(1) ?? [];
       // From the leaf upwards, the index and the size determine the side of each sibling.
       const sides: boolean[] = [];
-      for (let [at, start, end] = [index, 0, size]; end - start > 1; ) {
+      for (let [at, start, end] = [index, 0, size]; end - start > 1;) {
         let split = 1;
         while (split * 2 < end - start) split *= 2;
         const isLeft = at < start + split;

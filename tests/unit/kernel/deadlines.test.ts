@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { Deadline, Deadlines } from '../../../kernel/deadlines.ts';
@@ -32,7 +32,7 @@ const step = fc.oneof(
 describe('deadlines', () => {
   it('fire once, never early and at most one bucket late, unless cancelled', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
         const time = simulatedTime();
         const { clock } = time;
         const deadlines = new Deadlines(clock, time.timers);

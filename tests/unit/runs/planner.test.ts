@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import canonicalize from 'canonicalize';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { SkillManifest } from '../../../contracts/index.ts';
 import { checkPlan } from '../../../runs/plan/plan-file.ts';
@@ -110,7 +110,7 @@ describe('the rule-based planner', () => {
     ]);
   });
 
-  it('gives the same plan for the same goal, whatever the order of the skills', () => {
+  it('gives the same plan for the same goal, whatever the order of the skills', async () => {
     const words = fc.constantFrom(
       'call',
       'http',
@@ -125,7 +125,7 @@ describe('the rule-based planner', () => {
       'Ada',
       'fetch',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(words, { minLength: 1, maxLength: 12 }),
         fc.shuffledSubarray(SKILLS, { minLength: 3, maxLength: 3 }),

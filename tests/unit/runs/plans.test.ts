@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import {
   type FileChunk,
@@ -86,8 +86,8 @@ describe('a plan', () => {
     },
   );
 
-  it('never makes the parser throw, whatever the text', () => {
-    fc.assert(
+  it('never makes the parser throw, whatever the text', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json()), (text) => {
         expect(typeof readPlan(text).ok).toBe('boolean');
       }),
@@ -127,8 +127,8 @@ describe('references', () => {
     expect(resolveReferences(template, scope).ok).toBe(false);
   });
 
-  it('leave a value without references unchanged', () => {
-    fc.assert(
+  it('leave a value without references unchanged', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = JSON.stringify(value);
         fc.pre(!text.includes('${') && !text.includes('__proto__') && !text.includes('-0'));
@@ -152,7 +152,7 @@ describe('file chunks', () => {
       { maxLength: 60 },
     );
     await fc.assert(
-      fc.asyncProperty(text, fc.integer({ min: 16, max: 300 }), async (parts, chunkBytes) => {
+      fc.property(text, fc.integer({ min: 16, max: 300 }), async (parts, chunkBytes) => {
         const whole = Buffer.from(parts.join('')).toString('utf8');
         writeFileSync(file, whole);
         const chunks = await planChunks(file, chunkBytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TokenBucket } from '../../../contracts/index.ts';
 import { callRate, callsWithin } from '../../../sandbox/run/call-rate.ts';
@@ -19,7 +19,7 @@ test('a bucket starts full, refills over time and holds at most one second of ca
   expect(takenAt(rate, 60_000, 100)).toBe(10);
 });
 
-test('a bucket never admits more calls than the node allows, however the two clocks drift', () => {
+test('a bucket never admits more calls than the node allows, however the two clocks drift', async () => {
   const steps = fc.array(
     fc.record({
       passMs: fc.integer({ min: 0, max: 3_000 }),
@@ -28,7 +28,7 @@ test('a bucket never admits more calls than the node allows, however the two clo
     }),
     { maxLength: 40 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 50 }),
       fc.integer({ min: 0, max: 1e7 }),

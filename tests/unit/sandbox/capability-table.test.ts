@@ -1,5 +1,5 @@
 /** The capability table agrees with the schemas, `ctx` and the policy actions. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CapabilityGrants, TenantId } from '../../../contracts/index.ts';
 import { GrantSchema } from '../../../contracts/schemas.ts';
@@ -53,8 +53,8 @@ describe.each(callable)('each call of %s', (name) => {
     expect(await serveCall(callOf(`${name}.${call}`), GRANTED, {})).toMatchObject(denied);
   });
 
-  it('describes its resource to the policy for any arguments', () => {
-    fc.assert(
+  it('describes its resource to the policy for any arguments', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...calls),
         fc.array(fc.jsonValue(), { maxLength: 5 }),

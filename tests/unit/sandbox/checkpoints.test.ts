@@ -1,5 +1,5 @@
 import { setImmediate as tick } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { needsCheckpoints } from '../../../actors/delegation/placement.ts';
 import { success } from '../../../contracts/index.ts';
@@ -128,23 +128,20 @@ it('whenever the durable log of an at-most-once skill is not in doubt, it has ev
     fc.nat(3),
   );
   let resumable = 0;
-  const property = fc.asyncProperty(
-    fc.array(step, { minLength: 30, maxLength: 40 }),
-    async (steps) => {
-      const run = execution(true);
-      for (const each of steps) {
-        if (typeof each === 'number') run.answer(each);
-        else if (each === 'commit') run.commit();
-        else run.call(each);
-        await tick();
-        const log = run.durable.flatMap(({ effects }) => effects);
-        expect(log.map(({ name }) => name)).not.toContain('secret.get');
-        if (run.durable.at(-1)?.isInDoubt !== false) continue;
-        resumable++;
-        expect(log.map(({ seq }) => seq)).toEqual(expect.arrayContaining(run.performed));
-      }
-    },
-  );
+  const property = fc.property(fc.array(step, { minLength: 30, maxLength: 40 }), async (steps) => {
+    const run = execution(true);
+    for (const each of steps) {
+      if (typeof each === 'number') run.answer(each);
+      else if (each === 'commit') run.commit();
+      else run.call(each);
+      await tick();
+      const log = run.durable.flatMap(({ effects }) => effects);
+      expect(log.map(({ name }) => name)).not.toContain('secret.get');
+      if (run.durable.at(-1)?.isInDoubt !== false) continue;
+      resumable++;
+      expect(log.map(({ seq }) => seq)).toEqual(expect.arrayContaining(run.performed));
+    }
+  });
   await fc.assert(property, { seed: 1, numRuns: 300 });
   expect(resumable).toBeGreaterThan(100);
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encodeFrame, FrameReader } from '../../../sandbox/protocol/frame-codec.ts';
 
@@ -13,15 +13,15 @@ const readAll = (chunks: readonly Uint8Array[], maxBytes = 1_000_000) => {
 };
 
 describe('frames', () => {
-  test('round-trip however the stream is chunked', () => {
-    fc.assert(
+  test('round-trip however the stream is chunked', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.string({ unit: 'grapheme' })),
-        fc.infiniteStream(fc.integer({ min: 1, max: 40 })),
+        fc.iterator(fc.integer({ min: 1, max: 40 }), { minLength: Number.POSITIVE_INFINITY }),
         (texts, cuts) => {
           const stream = Buffer.concat(texts.map(encodeFrame));
           const chunks: Uint8Array[] = [];
-          for (let at = 0; at < stream.length; ) {
+          for (let at = 0; at < stream.length;) {
             const length = cuts.next().value ?? 1;
             chunks.push(stream.subarray(at, at + length));
             at += length;
@@ -39,8 +39,8 @@ describe('frames', () => {
     expect(readAll([encodeFrame('x'.repeat(100))], 100).accepted).toBe(true);
   });
 
-  test('of arbitrary bytes never throw or exceed the limit', () => {
-    fc.assert(
+  test('of arbitrary bytes never throw or exceed the limit', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 50 })), (chunks) => {
         for (const text of readAll(chunks, 20).texts) expect(text.length).toBeLessThanOrEqual(20);
       }),

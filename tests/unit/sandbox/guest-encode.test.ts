@@ -1,5 +1,5 @@
 /** Runs the guest's encoder in this realm, from the same source text that an isolate evaluates. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { GUEST_ENCODE } from '../../../sandbox/guest/encode.ts';
 
@@ -28,8 +28,8 @@ const refusalOf = (value: unknown, cap = wide): unknown => {
 };
 
 describe('encode', () => {
-  test('matches JSON.stringify for all plain data', () => {
-    fc.assert(
+  test('matches JSON.stringify for all plain data', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         fc.pre(!/"__proto__"|\\ud[89a-f]/.test(JSON.stringify(value)));
         expect(encode(value, wide)).toBe(JSON.stringify(value));
@@ -37,7 +37,7 @@ describe('encode', () => {
     );
   });
 
-  test('encodes or refuses any value, and never calls a getter or toJSON', () => {
+  test('encodes or refuses any value, and never calls a getter or toJSON', async () => {
     const trap = fc.constantFrom('get', 'toJSON', 'valueOf').map((kind) => {
       const explode = () => {
         throw new Error('called');
@@ -55,7 +55,7 @@ describe('encode', () => {
       withSparseArray: true,
       withNullPrototype: true,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(anything, fc.tuple(anything, trap)), (value) => {
         let text: string;
         try {
@@ -69,13 +69,13 @@ describe('encode', () => {
     );
   });
 
-  test('stays within its limits', () => {
+  test('stays within its limits', async () => {
     const cap = fc.record({
       bytes: fc.integer({ min: 0, max: 200 }),
       depth: fc.integer({ min: 0, max: 4 }),
       nodes: fc.integer({ min: 0, max: 20 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.jsonValue(), cap, (value, bounds) => {
         try {
           expect(encode(value, bounds).length).toBeLessThanOrEqual(bounds.bytes);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { exceededBound } from '../../../sandbox/protocol/json-measure.ts';
 
@@ -15,8 +15,8 @@ const nodesOf = (value: unknown): number =>
     : 0;
 
 describe('measuring JSON text', () => {
-  test('never counts less than the parser builds', () => {
-    fc.assert(
+  test('never counts less than the parser builds', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = JSON.stringify(value);
         const depth = depthOf(value);

@@ -1,14 +1,14 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseHostFrame } from '../../../sandbox/protocol/frames.ts';
 import { parseSplitJson, splitJson, textBytesOf } from '../../../sandbox/protocol/long-texts.ts';
 
-it('a frame keeps every string through UTF-8, and long ones are not escaped', () => {
+it('a frame keeps every string through UTF-8, and long ones are not escaped', async () => {
   const unit = fc.constantFrom('"', '\\', '\0', '\n', 'a', 'é', '😀', '\ud83d', '{"$text":1024}');
   const text = fc
     .tuple(fc.string({ unit }), fc.constantFrom(1, 1_100))
     .map(([a, n]) => a.repeat(n));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.record({ inputs: fc.array(text, { maxLength: 3 }) })), (value) => {
       const { json, texts } = splitJson(value);
       expect(parseSplitJson(Buffer.from(json + texts).toString())).toEqual(value);

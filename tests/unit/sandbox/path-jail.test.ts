@@ -10,7 +10,7 @@ import fs, {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import type { Result } from '../../../contracts/index.ts';
@@ -249,9 +249,9 @@ it('leaves no descriptor open', async () => {
   await jail.close();
 });
 
-it('never walks above the root, for any path', () => {
+it('never walks above the root, for any path', async () => {
   const part = fc.constantFrom('..', '.', '', 'a', 'b', '...', '..a', '%2e%2e', '~');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 20 }), (parts) => {
       const parsed = parsePath(parts.join('/'));
       if (typeof parsed === 'string') return;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { failure, success } from '../../../contracts/index.ts';
 import {
@@ -10,8 +10,8 @@ import {
 
 const UNPRINTABLE = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/u;
 
-test('printable text contains no line breaks or terminal control characters', () => {
-  fc.assert(
+test('printable text contains no line breaks or terminal control characters', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       expect(printable(text, 10_000)).not.toMatch(UNPRINTABLE);
     }),

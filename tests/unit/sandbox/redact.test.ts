@@ -1,5 +1,5 @@
 /** Redaction of secrets from service responses, in common encodings. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { REDACTED, redactor } from '../../../sandbox/secrets/redact.ts';
 
@@ -21,8 +21,8 @@ const ENCODINGS: Readonly<Record<string, (text: string) => string>> = {
 
 it.each(Object.entries(ENCODINGS))(
   'a secret is redacted in %s, whatever surrounds it',
-  (_name, coded) => {
-    fc.assert(
+  async (_name, coded) => {
+    await fc.assert(
       fc.property(printable, around, around, (value, before, after) => {
         const redact = redactor([value]);
         const text = coded(`${before}${value}${after}`);

@@ -1,5 +1,5 @@
 /** The skills that read a server's JSON have their own copy of `parseKeepingDigits`. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseKeepingDigits } from '../../../contracts/index.ts';
 import type { HttpRequest } from '../../../entry/skill.ts';
@@ -49,7 +49,7 @@ describe.each<[string, (json: string) => Promise<unknown>]>([
       fc.tuple(fc.integer(), fc.bigInt({ min: 0n, max: 10n ** 20n })).map((each) => each.join('.')),
     );
     await fc.assert(
-      fc.asyncProperty(literals, async (literal) => {
+      fc.property(literals, async (literal) => {
         const json = `{"n":${literal}}`;
         expect(await received(json)).toEqual(parseKeepingDigits(json));
       }),

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../contracts/index.ts';
 import {
@@ -47,8 +47,8 @@ describe('a package file', () => {
     expect(packageFileName(signed)).toBe('weather-1.2.3.skein.json');
   });
 
-  it('round-trips any source text', () => {
-    fc.assert(
+  it('round-trips any source text', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme', minLength: 1 }), (source) => {
         const signed = signedPackage(key, 'a', '1.0.0', source);
         expect(valueIn(parse(text(signed)))).toEqual(signed);
@@ -151,9 +151,9 @@ describe('a package file', () => {
 const unsigned = unsignedPackage('a', '1.0.0');
 const signed1 = signedPackage(key, 'a', '1.0.0');
 
-it('a signed file with a changed byte never parses as the original package', () => {
+it('a signed file with a changed byte never parses as the original package', async () => {
   const file = text(signed1);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(file.length - 1), fc.constantFrom(...'Ab0/"{}:1'), (at, character) => {
       const other = file.slice(0, at) + character + file.slice(at + 1);
       const read = parse(other);

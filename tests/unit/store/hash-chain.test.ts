@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import canonicalize from 'canonicalize';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkedCanonicalJson, DATA_FORMAT } from '../../../contracts/index.ts';
 import { chainVerifier, type StoredRow } from '../../../store/journal/chain-verifier.ts';
@@ -58,8 +58,8 @@ describe('event codec', () => {
     streamSequence: fc.integer({ min: 1 }),
   });
 
-  test('writes the canonical JSON of the whole event, and reads it back', () => {
-    fc.assert(
+  test('writes the canonical JSON of the whole event, and reads it back', async () => {
+    await fc.assert(
       fc.property(place, fc.string({ unit: 'grapheme' }), fc.jsonValue(), (at, type, body) => {
         const typeText = checkedCanonicalJson(type, 'type');
         const bodyText = checkedCanonicalJson(body, 'body');
@@ -80,8 +80,8 @@ describe('hash chain', () => {
     expect(linkHash(GENESIS.hash, '{"é":1}')).toBe(expected);
   });
 
-  test('accepts what was written', () => {
-    fc.assert(
+  test('accepts what was written', async () => {
+    await fc.assert(
       fc.property(streams, (names) => {
         const rows = chainOf(names);
         expect(walk(rows, [headOf(rows)])).toBeUndefined();
@@ -89,8 +89,8 @@ describe('hash chain', () => {
     );
   });
 
-  test('detects a changed character in the row that contains it', () => {
-    fc.assert(
+  test('detects a changed character in the row that contains it', async () => {
+    await fc.assert(
       fc.property(
         streams,
         fc.nat(),
@@ -110,8 +110,8 @@ describe('hash chain', () => {
     );
   });
 
-  test('detects a missing row at the start, middle or end', () => {
-    fc.assert(
+  test('detects a missing row at the start, middle or end', async () => {
+    await fc.assert(
       fc.property(streams, fc.nat(), (names, row) => {
         const rows = chainOf(names);
         const at = row % rows.length;
@@ -120,8 +120,8 @@ describe('hash chain', () => {
     );
   });
 
-  test('detects two swapped rows, with or without their sequences', () => {
-    fc.assert(
+  test('detects two swapped rows, with or without their sequences', async () => {
+    await fc.assert(
       fc.property(streams, fc.nat(), fc.nat(), fc.boolean(), (names, left, right, sequencesToo) => {
         const rows = chainOf(names);
         const [a, b] = [left % rows.length, right % rows.length].toSorted((x, y) => x - y) as [
@@ -171,8 +171,8 @@ describe('head record', () => {
     hash: fc.stringMatching(/^[0-9a-f]{64}$/),
   });
 
-  test('round-trips and has a fixed length', () => {
-    fc.assert(
+  test('round-trips and has a fixed length', async () => {
+    await fc.assert(
       fc.property(head, (one) => {
         expect(parseHeadRecord(headRecord(one))).toEqual(one);
         expect(headRecord(one)).toHaveLength(headRecord(GENESIS).length);
@@ -180,8 +180,8 @@ describe('head record', () => {
     );
   });
 
-  test('fails to parse when any character changes', () => {
-    fc.assert(
+  test('fails to parse when any character changes', async () => {
+    await fc.assert(
       fc.property(head, fc.nat(), fc.integer({ min: 1, max: 127 }), (one, place, flip) => {
         const text = headRecord(one);
         const at = place % text.length;

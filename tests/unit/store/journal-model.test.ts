@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, test } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import type { Journal, Json, Result } from '../../../contracts/index.ts';
@@ -174,7 +174,7 @@ async function answerOf(
       return 'forgotten';
     case 'follow': {
       const found: unknown[] = [];
-      for (let at = command.after; ; ) {
+      for (let at = command.after; ;) {
         const page = value(await journal.follow(command.prefix, at, command.limit + 1));
         for (const event of page.events) found.push([event.sequence, event.stream, event.body]);
         if (page.sequence === at) return found;
@@ -227,7 +227,7 @@ describe('journal against a model of plain arrays', () => {
 
   test('the in-memory journal matches the model', async () => {
     await fc.assert(
-      fc.asyncProperty(commands, async (steps) => {
+      fc.property(commands, async (steps) => {
         const journal = memoryJournal({ clock: simulatedTime().clock });
         await compare(steps, {
           open: async () => journal,
@@ -241,7 +241,7 @@ describe('journal against a model of plain arrays', () => {
 
   test('the SQLite journal matches the model, including after it is reopened', async () => {
     await fc.assert(
-      fc.asyncProperty(commands, fc.integer({ min: 1, max: 20 }), async (steps, recentEvents) => {
+      fc.property(commands, fc.integer({ min: 1, max: 20 }), async (steps, recentEvents) => {
         const { clock, timers, settle } = simulatedTime();
         const file = path.join(folder, `${++files}.db`);
         const open = async () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { lineOf, readToNode, type ToNode } from '../../../supervisor/index.ts';
 import { type NodeBehaviour, simulatedGroup } from '../../support/simulated-group.ts';
@@ -30,7 +30,7 @@ it(
   FULL,
   async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(event, { maxLength: 20 }), async (events) => {
+      fc.property(fc.array(event, { maxLength: 20 }), async (events) => {
         const world = simulatedGroup(NAMES, { startMs: 3_000 });
         for (const each of events) {
           if (each.kind === 'kill') world.kill(each.name);
@@ -67,8 +67,8 @@ const message: fc.Arbitrary<ToNode> = fc.oneof(
   fc.record({ kind: fc.constant('drain' as const), timeoutMs: fc.nat() }),
 );
 
-it('protocol messages are parsed identically however the stream is chunked', () => {
-  fc.assert(
+it('protocol messages are parsed identically however the stream is chunked', async () => {
+  await fc.assert(
     fc.property(fc.array(message), fc.array(fc.integer({ min: 1, max: 40 })), (messages, cuts) => {
       const bytes = Buffer.concat(messages.map(lineOf));
       const seen: ToNode[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type ActorContext, type ActorRef, defineActor } from '../../../kernel/index.ts';
 import {
@@ -263,8 +263,8 @@ describe('restart intensity', () => {
     expect(judgeRestart([0], 1_000, limit)).toEqual({ kind: 'restart', recent: [1_000] });
   });
 
-  it('never allows more than maxRestarts in any window', () => {
-    fc.assert(
+  it('never allows more than maxRestarts in any window', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.nat(500), { maxLength: 60 }),
         fc.integer({ min: 1, max: 5 }),

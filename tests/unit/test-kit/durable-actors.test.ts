@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { answerReads, failureOfStopped } from '../../../actors/index.ts';
 import { type Json, valueIn } from '../../../contracts/index.ts';
@@ -125,7 +125,7 @@ it('gives a turn the range that its changes will produce', async () => {
   );
   const changes = fc.array(fc.tuple(key, fc.constantFrom(1, null)));
   const keys = fc.uniqueArray(key, { maxLength: 100, size: 'max' });
-  const property = fc.asyncProperty(keys, changes, range, async (stored, changes, range) => {
+  const property = fc.property(keys, changes, range, async (stored, changes, range) => {
     const before = new MemoryStorage(stored.map((each): [string, Json] => [each, 0]));
     const output = await turn(
       inputOf('edit', { changes, range }, { canRead: true }),

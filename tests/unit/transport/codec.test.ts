@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import {
@@ -58,8 +58,8 @@ function roundTrip(payload: unknown): unknown {
 }
 
 describe('the codec between threads', () => {
-  it('round-trips every JSON value', () => {
-    fc.assert(
+  it('round-trips every JSON value', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = JSON.stringify(value);
         expect(JSON.stringify(roundTrip(value))).toBe(text);
@@ -133,7 +133,7 @@ describe('the codec between threads', () => {
     }
   });
 
-  it('preserves every header field, present or absent', () => {
+  it('preserves every header field, present or absent', async () => {
     const { encoder, got } = pair();
     const sender = new ActorRef('n-x' as NodeId, 'main' as ThreadName, 'root/b', 3);
     const trace = fc.record({
@@ -148,7 +148,7 @@ describe('the codec between threads', () => {
       leftMs: fc.option(fc.double({ noNaN: true }), { nil: undefined }),
       trace: fc.option(trace, { nil: undefined }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(field, fc.jsonValue(), (fields, value) => {
         const payload = { value: [value] };
         const sent = message(payload, { ...fields, sentAtMs: fields.trace ? 5.25 : 0 });
@@ -229,9 +229,9 @@ describe('the codec between threads', () => {
   });
 });
 
-it('backoff doubles up to its cap and adds at most its jitter', () => {
+it('backoff doubles up to its cap and adds at most its jitter', async () => {
   const random = seededRandom(1);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 100 }),
       fc.integer({ min: 1, max: 1_000 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   SimulatedLife,
@@ -111,7 +111,7 @@ describe('direct links', () => {
       maxLength: 30,
     });
     await fc.assert(
-      fc.asyncProperty(fc.string(), faults, fc.nat(20), breaks, async (seed, how, delay, steps) => {
+      fc.property(fc.string(), faults, fc.nat(20), breaks, async (seed, how, delay, steps) => {
         const { time, streams, begin: startPeer } = await world(seed, how, delay);
         const [alpha, beta] = [await startPeer(ALPHA), await startPeer(BETA)];
         const there = alpha.dial(BETA);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Unpackr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../contracts/index.ts';
@@ -81,8 +81,8 @@ function bytesAsLists(value: unknown): unknown {
 }
 
 describe('values for other nodes', () => {
-  it('round-trip', () => {
-    fc.assert(
+  it('round-trip', async () => {
+    await fc.assert(
       fc.property(anyValue, (value) => {
         const { value: portable, hasRefs } = toPortable(value, refs);
         const bytes = encodeForeign(portable);
@@ -110,7 +110,7 @@ describe('values for other nodes', () => {
     expect(() => decodeForeign(encodeForeign(Object.fromEntries(entries)))).toThrow('keys');
   });
 
-  it('are either rejected or decoded as another msgpack decoder decodes them', () => {
+  it('are either rejected or decoded as another msgpack decoder decodes them', async () => {
     const other = new Unpackr({ useRecords: false, mapsAsObjects: true, int64AsType: 'number' });
     const random = fc.tuple(
       anyValue,
@@ -118,7 +118,7 @@ describe('values for other nodes', () => {
       fc.nat(),
     );
     let accepted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(random, ([value, changes, cut]) => {
         const bytes = encodeForeign(toPortable(value, refs).value).slice();
         for (const [at, byte] of changes) bytes[at % bytes.byteLength] = byte;

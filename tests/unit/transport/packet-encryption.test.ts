@@ -1,5 +1,5 @@
 import { createSecretKey } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   newPacket,
@@ -30,8 +30,8 @@ describe('an encrypted packet', () => {
   const body = fc.uint8Array({ maxLength: 2_000 });
   const number = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 
-  it('decrypts to the original packet and counter, and adds a fixed overhead', () => {
-    fc.assert(
+  it('decrypts to the original packet and counter, and adds a fixed overhead', async () => {
+    await fc.assert(
       fc.property(body, number, (bytes, count) => {
         const packet = packetOf(bytes);
         const sealed = seal(packet, KEY, count);
@@ -43,8 +43,8 @@ describe('an encrypted packet', () => {
     );
   });
 
-  it('does not decrypt with another key, when truncated, or with any bit flipped', () => {
-    fc.assert(
+  it('does not decrypt with another key, when truncated, or with any bit flipped', async () => {
+    await fc.assert(
       fc.property(body, fc.nat(), fc.nat(7), (bytes, at, bit) => {
         const sealed = seal(packetOf(bytes), KEY, 1);
         expect(unseal(sealed, OTHER)).toBeUndefined();

@@ -1,14 +1,14 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ReplayWindow } from '../../../transport/sessions/replay-window.ts';
 
-it('accepts each number once, in any order, and rejects numbers behind the window', () => {
+it('accepts each number once, in any order, and rejects numbers behind the window', async () => {
   const words = 3;
   const size = (words - 1) * 32;
   const numbers = fc.array(
     fc.oneof(fc.integer({ min: 0, max: 300 }), fc.integer({ min: 0, max: 5_000 })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(numbers, (sent) => {
       const window = new ReplayWindow(words);
       const taken = new Set<number>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RingReader, RingWriter, ringMemory } from '../../../host/index.ts';
 
@@ -30,8 +30,8 @@ const operation = fc.oneof(
 describe('a ring buffer', () => {
   it.each(STARTS)(
     'returns every accepted frame intact and in order, with counters starting at %i',
-    (start) => {
-      fc.assert(
+    async (start) => {
+      await fc.assert(
         fc.property(fc.array(operation, { maxLength: 300 }), (operations) => {
           const { writer, reader } = pair(start);
           const expected: (Uint8Array | 'elsewhere')[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   seededRandom,
@@ -102,30 +102,25 @@ describe('sessions between nodes', () => {
       delayMsMax: fc.integer({ min: 0, max: 40 }),
     });
     await fc.assert(
-      fc.asyncProperty(
-        fc.string(),
-        faults,
-        fc.integer({ min: 1, max: 300 }),
-        async (seed, how, n) => {
-          const { time, bus, begin: startPeer } = world(seed);
-          const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
-          const there = dial(alpha, BETA);
-          // Packet loss may fail a handshake, but must not end an open session.
-          await time.advance(10);
-          bus.faults = how;
-          for (const id of upTo(n)) {
-            there.post(frame(id, id % 17 === 0 ? LIMITS.packetBytes + 100 : 8));
-            if (id % 10 === 0) await time.advance(1);
-          }
-          await time.advance(2_000);
-          for (const id of upTo(n)) beta.ports[0]?.post(frame(id));
-          await time.advance(25_000);
-          expect(beta.received).toEqual(upTo(n));
-          expect(alpha.received).toEqual(upTo(n));
-          expect([there.backlogBytes(), beta.ports[0]?.backlogBytes()]).toEqual([0, 0]);
-          expect([...alpha.closed, ...beta.closed]).toEqual([]);
-        },
-      ),
+      fc.property(fc.string(), faults, fc.integer({ min: 1, max: 300 }), async (seed, how, n) => {
+        const { time, bus, begin: startPeer } = world(seed);
+        const [alpha, beta] = [startPeer(ALPHA), startPeer(BETA)];
+        const there = dial(alpha, BETA);
+        // Packet loss may fail a handshake, but must not end an open session.
+        await time.advance(10);
+        bus.faults = how;
+        for (const id of upTo(n)) {
+          there.post(frame(id, id % 17 === 0 ? LIMITS.packetBytes + 100 : 8));
+          if (id % 10 === 0) await time.advance(1);
+        }
+        await time.advance(2_000);
+        for (const id of upTo(n)) beta.ports[0]?.post(frame(id));
+        await time.advance(25_000);
+        expect(beta.received).toEqual(upTo(n));
+        expect(alpha.received).toEqual(upTo(n));
+        expect([there.backlogBytes(), beta.ports[0]?.backlogBytes()]).toEqual([0, 0]);
+        expect([...alpha.closed, ...beta.closed]).toEqual([]);
+      }),
       { numRuns: rounds(30) },
     );
   });
@@ -312,11 +307,11 @@ describe('sessions between nodes', () => {
     dial(alpha, BETA).post(frame(0));
     await time.advance(100);
     const before = beta.received.length;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (junk) => void bus.inject(subject, junk)),
       { numRuns: 500 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...bus.seen),
         fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 }),

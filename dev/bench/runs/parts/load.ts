@@ -33,7 +33,7 @@ async function load(run: Run, lanes: number, forMs: number): Promise<readonly Sa
   const samples: Sample[] = [];
   const startMs = performance.now();
   const lane = async (): Promise<void> => {
-    for (let sentMs = 0; sentMs < forMs; ) {
+    for (let sentMs = 0; sentMs < forMs;) {
       const found = JSON.stringify(await run());
       if (found !== GREETING) throw new Error(`unexpected output: ${found}`);
       const endMs = performance.now() - startMs;

@@ -114,7 +114,7 @@ async function readEntries(
 function summarize(prefix: string, entries: ReadonlyMap<string, SeenEntry>): ReplicatedLog {
   const first = entries.get(`${prefix}0`) as SeenEntry;
   let [last, length, isOver, digest] = [first, 0, false, ''];
-  for (let entry: SeenEntry | undefined = first; entry?.log === first.log; ) {
+  for (let entry: SeenEntry | undefined = first; entry?.log === first.log;) {
     last = entry;
     isOver = entry.isOver ?? isOver;
     digest = entry.digest ?? digest;
@@ -149,7 +149,7 @@ export async function readPackage(
   hash: string,
 ): Promise<Result<Json | undefined>> {
   const texts: string[] = [];
-  for (let parts = 1; texts.length < parts; ) {
+  for (let parts = 1; texts.length < parts;) {
     const found = await state.get(`package.${hash}.${texts.length}`);
     if (!found.ok) return found;
     const part = found.value?.value as

@@ -41,7 +41,7 @@ export async function scanJournal(
   report: Readonly<Record<'progress' | 'notice', (text: string) => void>>,
 ): Promise<Result<ReadonlyMap<RunId, CopyFacts>>> {
   const copies = new Map<RunId, CopyFacts>();
-  for (let sequence = 0; ; ) {
+  for (let sequence = 0; ;) {
     const page = await journal.follow(STREAM_PREFIX, sequence);
     if (!page.ok) {
       const { code, details, message } = page.error;

@@ -131,7 +131,7 @@ async function play(world: World, trace: Trace): Promise<void> {
 /** Waits until all accepted work has been seen to finish, or until each piece must have been retried. */
 async function awaitWork({ client, history, nowMs, sleep }: World): Promise<void> {
   let open = history.work;
-  for (const untilMs = nowMs() + RETRIED_MS; nowMs() < untilMs; ) {
+  for (const untilMs = nowMs() + RETRIED_MS; nowMs() < untilMs;) {
     await sleep(POLL_MS);
     for (const [actor] of Map.groupBy(open, nameOf).values()) {
       const reading = (await client.call(actor, 'read')).reply as Reading | undefined;

@@ -3,7 +3,7 @@
  * writes.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   SimulatedLife,
@@ -165,7 +165,7 @@ describe('the simulated shared state', () => {
   it('is linearizable without lost writes, and its watchers converge', async () => {
     const seen = { unknown: 0, unknownDone: 0, conflicts: 0, restarts: 0 };
     await fc.assert(
-      fc.asyncProperty(fc.nat(), steps, faults, async (seed, script, injected) => {
+      fc.property(fc.nat(), steps, faults, async (seed, script, injected) => {
         const scenario = new Scenario(seed);
         const { state, time, history, members } = scenario;
         const watchers = members.map(watcher);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   activeOrders,
@@ -55,8 +55,8 @@ const shown = (records: HaltRecords) =>
   [...records.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 
 describe('replicated halt records', () => {
-  it('converge regardless of delivery order and duplicates', () => {
-    fc.assert(
+  it('converge regardless of delivery order and duplicates', async () => {
+    await fc.assert(
       fc.property(
         fc
           .array(record, { maxLength: 12 })
@@ -77,13 +77,13 @@ describe('replicated halt records', () => {
     );
   });
 
-  it('merge associatively, commutatively and idempotently', () => {
+  it('merge associatively, commutatively and idempotently', async () => {
     const ofOne = record.map((each) => ({
       ...recordOf(),
       order: each.order,
       release: each.release,
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(ofOne, ofOne, ofOne, (a, b, c) => {
         expect(mergeRecords(mergeRecords(a, b), c)).toEqual(mergeRecords(a, mergeRecords(b, c)));
         expect(mergeRecords(a, b)).toEqual(mergeRecords(b, a));

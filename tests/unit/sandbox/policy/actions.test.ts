@@ -1,5 +1,5 @@
 /** The action table matches the host calls. A call without a row would always be denied. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CALL_NAMES } from '../../../../sandbox/capabilities/call-table.ts';
 import { actionOf } from '../../../../sandbox/capabilities/dispatch.ts';
@@ -24,9 +24,9 @@ it('has a row for every host call, for running and logging, and for operator act
 
 it.each(CALL_NAMES)(
   '%s: the capability supplies the resource type and attributes that its row declares',
-  (name) => {
+  async (name) => {
     const row = ACTIONS[name];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.jsonValue(), { maxLength: 5 }), (args) => {
         const action = actionOf({ name, args: args as never });
         expect(action?.resource.type).toBe(row?.resource);

@@ -1,5 +1,5 @@
 /** An approval covers one exact action, needs enough approvers, expires, and is consumed once. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
   type CorrelationId,
@@ -400,7 +400,7 @@ describe('for any sequence of operations', () => {
   it('an action passes once per approval, with enough approvers, before expiry and never after a denial', async () => {
     let passed = 0;
     await fc.assert(
-      fc.asyncProperty(steps, async (list) => {
+      fc.property(steps, async (list) => {
         const own = new Harness();
         const known: string[] = [];
         const asked = new Map<string, { arg: number; risk: string; untilMs: number }>();

@@ -1,5 +1,5 @@
 /** No content can make an audit write fail, and a record that had to be changed says so. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { AUDIT_STREAM, type Json, LIMITS, valueIn } from '../../../../contracts/index.ts';
 import { auditTo } from '../../../../runtime/policy/audit-operator.ts';
@@ -38,8 +38,8 @@ const nested = (levels: number, wrap: (inner: unknown) => unknown): unknown =>
   Array.from({ length: levels }).reduce(wrap, 'core');
 
 describe('storableAuditEvent', () => {
-  it('returns an event that the journal accepts, and marks it exactly when it was altered', () => {
-    fc.assert(
+  it('returns an event that the journal accepts, and marks it exactly when it was altered', async () => {
+    await fc.assert(
       fc.property(text, anything, (type, body) => {
         const event = storableAuditEvent({ type, body });
         const written = valueIn(acceptAppend(AUDIT_STREAM, [event]));

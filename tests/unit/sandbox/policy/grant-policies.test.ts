@@ -1,5 +1,5 @@
 /** The policies generated from grants permit exactly what is granted. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CapabilityGrants } from '../../../../contracts/index.ts';
 import { actionOf } from '../../../../sandbox/capabilities/dispatch.ts';
@@ -60,8 +60,8 @@ describe('grants', () => {
     expect(decide(grants, 'http.request', { url, method: 'POST' }).allowed).toBe(false);
   });
 
-  it('are quoted safely for any text', () => {
-    fc.assert(
+  it('are quoted safely for any text', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 20 }), (method) => {
         const grants = { http: { hosts: ['a.test'], methods: [method] } };
         const url = 'https://a.test/';

@@ -1,6 +1,6 @@
 /** Seeded fuzzing of the parsers that file_parse does not take from a library. */
 import { parse as referenceParse } from 'csv-parse/sync';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { numberOf } from '../../../../skills/built-in/file_parse/columns.ts';
 import { csvRecords } from '../../../../skills/built-in/file_parse/csv.ts';
@@ -15,7 +15,7 @@ const joined = (parts: readonly string[], maxLength = 40) =>
 const CSV_PARTS = [...'ab01.,,;\t"""\\ \r\n\né', '\r\n', 'Total', '1.250', '--', '=', '\ufeff'];
 const noise = joined(CSV_PARTS);
 
-it('well-formed CSV gives the cells that csv-parse gives', () => {
+it('well-formed CSV gives the cells that csv-parse gives', async () => {
   const cell = fc.oneof(
     joined([...'ab1.;é'], 4),
     joined(CSV_PARTS, 6).map((text) => `"${text.replaceAll('"', '""')}"`),
@@ -30,20 +30,20 @@ it('well-formed CSV gives the cells that csv-parse gives', () => {
       expect(cells).toEqual(referenceParse(text, { relax_column_count: true }));
     },
   );
-  fc.assert(property, { numRuns: fuzzRounds(200) });
+  await fc.assert(property, { numRuns: fuzzRounds(200) });
 });
 
-it('any text gives the same records wherever a chunk ends, and they add up to the text', () => {
+it('any text gives the same records wherever a chunk ends, and they add up to the text', async () => {
   const property = fc.property(noise, (text) => {
     const records = [...csvRecords([text], ',')];
     expect(records.map(({ raw }) => raw).join('')).toBe(text);
     expect([...csvRecords([...text], ',')]).toEqual(records);
   });
-  fc.assert(property, { numRuns: fuzzRounds(1_000) });
+  await fc.assert(property, { numRuns: fuzzRounds(1_000) });
 });
 
 it('any text gives columns of one type, and the same rows in pieces', async () => {
-  const property = fc.asyncProperty(noise, async (text) => {
+  const property = fc.property(noise, async (text) => {
     const { rows = [] } = await parse('a.csv', text);
     const values = rows.flatMap((row) => Object.entries(row)).filter(([, value]) => value !== null);
     const types = new Map(values.map(([name, value]) => [name, typeof value]));
@@ -56,25 +56,22 @@ it('any text gives columns of one type, and the same rows in pieces', async () =
   await fc.assert(property, { numRuns: fuzzRounds(200) });
 });
 
-it('an amount survives the notation of its locale', () => {
+it('an amount survives the notation of its locale', async () => {
   const locales = { 'en-US': '.', 'en-IN': '.', 'de-CH': '.', 'de-DE': ',', 'sv-SE': ',' } as const;
   for (const [locale, mark] of Object.entries(locales)) {
     const { format } = new Intl.NumberFormat(locale, { minimumFractionDigits: 2 });
     const amounts = fc.integer().map((cents) => cents / 100);
-    fc.assert(fc.property(amounts, (amount) => numberOf(format(amount), mark) === amount));
+    await fc.assert(fc.property(amounts, (amount) => numberOf(format(amount), mark) === amount));
   }
 });
 
 it('any bytes give well-formed text or an error that names the file', async () => {
-  const property = fc.asyncProperty(
-    fc.uint8Array({ maxLength: 60, size: 'max' }),
-    async (bytes) => {
-      await parse('a.csv', bytes).then(
-        ({ text }) => expect(text.isWellFormed()).toBe(true),
-        ({ message }) => expect(message).toMatch(/^a\.csv (has|is) /),
-      );
-    },
-  );
+  const property = fc.property(fc.uint8Array({ maxLength: 60, size: 'max' }), async (bytes) => {
+    await parse('a.csv', bytes).then(
+      ({ text }) => expect(text.isWellFormed()).toBe(true),
+      ({ message }) => expect(message).toMatch(/^a\.csv (has|is) /),
+    );
+  });
   await fc.assert(property, { numRuns: fuzzRounds(100) });
 });
 
@@ -107,7 +104,7 @@ it('a damaged sheet gives JSON values or an error that names the damage', async 
     values.map((value) => `<c${each}><v>${value}</v></c>`),
   );
   const rows = fc.array(joined(cells, 2), { maxLength: 3 });
-  const property = fc.asyncProperty(rows, async (all) => {
+  const property = fc.property(rows, async (all) => {
     const book = xlsxOf(
       { a: `<row>${all.join('</row><row>')}</row>` },
       { strings: ['<t>a</t>'], formats: [0, 22] },
@@ -120,7 +117,7 @@ it('a damaged sheet gives JSON values or an error that names the damage', async 
   await fc.assert(property, { numRuns: fuzzRounds(100) });
 });
 
-it('any number format gives the number, an ISO 8601 text or the digits of the number', () => {
+it('any number format gives the number, an ISO 8601 text or the digits of the number', async () => {
   const formats = joined([...'00#?.,-; %ymdhs\\_*@', '"x"', '[h]', '[Red]', 'General'], 8);
   const values = fc.oneof(fc.integer(), fc.double({ min: -1e6, max: 4e6, noNaN: true }));
   const property = fc.property(formats, values, fc.boolean(), (format, value, is1904) => {
@@ -132,7 +129,7 @@ it('any number format gives the number, an ISO 8601 text or the digits of the nu
     )
       expect(Number(cell.replace(/\D/g, ''))).toBe(Math.abs(value));
   });
-  fc.assert(property, { numRuns: fuzzRounds(500) });
+  await fc.assert(property, { numRuns: fuzzRounds(500) });
 });
 
 it('no arrangement of visible elements loses a word', FULL, async () => {
@@ -140,7 +137,7 @@ it('no arrangement of visible elements loses a word', FULL, async () => {
     'p b a pre code ul ol li table tr td th caption thead h1 details button form svg x-y img br hr body';
   const tags = names.split(' ').flatMap((name) => [`<${name}>`, `</${name}>`]);
   const parts = fc.array(fc.constantFrom(...tags), { maxLength: 12, size: 'max' });
-  const property = fc.asyncProperty(parts, async (all) => {
+  const property = fc.property(parts, async (all) => {
     const { text } = await parse('a.html', all.map((tag, at) => `${tag}w${at}w`).join(''));
     expect(text.match(/w\d+w/g) ?? []).toHaveLength(all.length);
   });
