@@ -27,5 +27,5 @@ if (isWebpack || !/\/bin\/check-node\.js(\?|$)/.test(import.meta.url))
 if (!loadsLibrary(process.versions.node))
   refuse(
     'ERR_SKEIN_NODE_VERSION',
-    `Importing skein needs ${SANDBOX_VERSIONS}, but this is Node ${process.versions.node}; skein/client and the skein command work on this version.`,
+    `Importing skein needs ${SANDBOX_VERSIONS}, but this is Node ${process.versions.node}; the skein command obtains a suitable Node by itself.`,
   );

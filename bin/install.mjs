@@ -23,7 +23,7 @@ export const PAYLOAD_TYPE = 'application/vnd.in-toto+json';
 const LOCK = 'package-lock.json';
 const VERSION = /^\d{1,9}\.\d{1,9}\.\d{1,9}$/;
 const COMMAND = '../current/bin/skein.js';
-const MIN_MAJOR = 24;
+const MIN_MAJOR = 26;
 
 /** A release or installation failed verification, or must not be installed. */
 export class Refused extends Error {}

@@ -1,15 +1,15 @@
 /** The Node versions that Skein runs on. The launcher loads this file on any Node, so it uses no recent syntax. */
 
 /** The first major version on which the library loads. */
-const LIBRARY_MAJOR_MIN = 24;
+const LIBRARY_MAJOR_MIN = 26;
 
 /**
  * For each major version that has a packaged isolated-vm binary, the first minor version with `process.permission.drop`.
  * @type {Readonly<Record<number, number>>}
  */
-const SANDBOX_MINOR_MIN = { 24: 20, 26: 3 };
+const SANDBOX_MINOR_MIN = { 26: 3 };
 
-export const SANDBOX_VERSIONS = 'Node 24 (24.20 or later) or 26 (26.3 or later)';
+export const SANDBOX_VERSIONS = 'Node 26 (26.3 or later)';
 /** What the launcher asks npm for when the running Node is unsuitable. */
 export const DOWNLOAD_RANGE = '^26.3.0';
 

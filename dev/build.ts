@@ -7,8 +7,10 @@ import { editorSchemaFiles } from './editor-schemas.ts';
 import { root, run } from './run.ts';
 
 const dist = join(root, 'dist');
-/** Entry points that need a current Node. The others run on Node 20. */
+/** The entry points that start a node, and so check the version of Node first. */
 const GUARDED_ENTRIES = ['index.js', 'testing.js'];
+/** The names of the addon's binaries for Node 26 contain this. */
+const NODE_ABI = '.abi147.';
 
 /** These entry points share no chunk with the node and import no Node module, so they run in a browser too. */
 async function buildPortableEntries(): Promise<void> {
@@ -34,7 +36,7 @@ async function buildAppEntry(): Promise<void> {
     packages: 'external',
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     define: { SKEIN_PACKAGE: '"skein"' },
     logLevel: 'warning',
   });
@@ -50,7 +52,8 @@ function guardEntries(): void {
 function copyAddon(): void {
   const from = join(root, 'node_modules/isolated-vm');
   const to = join(dist, 'sandbox/isolated-vm');
-  const filter = (path: string): boolean => !path.includes('/prebuilds/win32');
+  const filter = (path: string): boolean =>
+    !path.includes('/prebuilds/win32') && (!path.endsWith('.node') || path.includes(NODE_ABI));
   for (const name of ['prebuilds', 'isolated-vm.js', 'LICENSE'])
     fs.cpSync(join(from, name), join(to, name), { recursive: true, filter });
   const { name, version, license } = JSON.parse(

@@ -119,7 +119,7 @@ export const lazyPackageBuilds = (root, dist) =>
     bundle: true,
     format: 'cjs',
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     keepNames: true,
     logLevel: 'warning',
   }));

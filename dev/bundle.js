@@ -123,7 +123,9 @@ export async function bundleInto(dist, more = []) {
     splitting: true,
     format: 'esm',
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
+    // An old Node must parse the chunks before `bin/check-node.js` can name the version that Skein needs.
+    supported: { using: false },
     chunkNames: 'chunks/[name]-[hash]',
     external: EXTERNAL_PACKAGES,
     plugins: [deferredSources(ROOT), lazyImports, ownUrls],
@@ -140,7 +142,7 @@ export async function bundleInto(dist, more = []) {
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     plugins: [lazyBuiltins],
     minifyWhitespace: true,
     // Node prints the line of an uncaught error, and the node keeps only part of a host's stderr.

@@ -52,7 +52,7 @@ const NEAR_BYTES = 64 * MIB;
 
 interface Permission {
   readonly has: (scope: string) => boolean;
-  /** Available since Node 24.20 and 26.3. */
+  /** Available since Node 26.3. */
   readonly drop?: (scope: string) => void;
 }
 
@@ -67,7 +67,7 @@ function dropPermissions(): string[] {
   const missing = process.execArgv.includes('--no-node-snapshot') ? [] : ['--no-node-snapshot'];
   const { permission } = process as unknown as { readonly permission?: Permission };
   if (!permission) return [...missing, '--permission'];
-  if (!permission.drop) return [...missing, 'process.permission.drop (Node 24.20, 26.3 or newer)'];
+  if (!permission.drop) return [...missing, 'process.permission.drop (Node 26.3 or newer)'];
   for (const scope of START_PERMISSIONS) permission.drop(scope);
   const held = PERMISSIONS.filter((scope) => permission.has(scope));
   return [...missing, ...held.map((scope) => `a ban on ${scope}`)];

@@ -16,14 +16,6 @@ const [manifest] = process.argv.slice(1).flatMap((from) => {
 if (!manifest) { console.error('the package skein is not installed beside it'); process.exit(1); }
 const entries = ['skills/deployments/build-process.ts', 'dist/skills/deployments/build-process.js'];
 import(entries.map((entry) => new URL(entry, pathToFileURL(manifest))).find(existsSync));`;
-/** The functions that Node 20 lacks. They are preloaded, so that the bundler's threads have them too. */
-const POLYFILLS = `
-Promise.withResolvers ??= () => {
-  const made = {};
-  return Object.assign(made, { promise: new Promise((resolve, reject) => Object.assign(made, { resolve, reject })) });
-};
-Map.groupBy ??= (all, keyOf) =>
-  [...all].reduce((map, each) => map.set(keyOf(each), [...(map.get(keyOf(each)) ?? []), each]), new Map());`;
 const STDERR_MAX = 2_000;
 /** A build shows its progress once it has taken this long. */
 const QUIET_MS = 5_000;
@@ -44,8 +36,7 @@ export class BundlerProcess {
     const bases = [import.meta.url ?? '', `${folder}/`, `${process.cwd()}/`];
     // The application's loaders, debugger and watcher must not apply to the bundler.
     const { NODE_OPTIONS: _, WATCH_REPORT_DEPENDENCIES: __, ...env } = process.env;
-    const preload = `--import=data:text/javascript,${encodeURIComponent(POLYFILLS)}`;
-    const child = spawn(process.execPath, ['--no-warnings', preload, '-e', LAUNCHER, ...bases], {
+    const child = spawn(process.execPath, ['--no-warnings', '-e', LAUNCHER, ...bases], {
       env,
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });

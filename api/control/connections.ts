@@ -52,9 +52,7 @@ export class ConnectionPool {
   #refusedUntilMs = 0;
 
   static of(socketPath: string): ConnectionPool {
-    const pool = pools.get(socketPath) ?? new ConnectionPool(socketPath);
-    pools.set(socketPath, pool);
-    return pool;
+    return pools.getOrInsertComputed(socketPath, () => new ConnectionPool(socketPath));
   }
 
   private constructor(socketPath: string) {

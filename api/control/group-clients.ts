@@ -7,11 +7,7 @@ import { ControlClient } from './client.ts';
 /** Returns a function that has one client, and so one channel, for each data directory. */
 export function lastingClients(): (dataDir: string) => ControlClient {
   const clients = new Map<string, ControlClient>();
-  return (dataDir) => {
-    const client = clients.get(dataDir) ?? new ControlClient(dataDir);
-    clients.set(dataDir, client);
-    return client;
-  };
+  return (dataDir) => clients.getOrInsertComputed(dataDir, () => new ControlClient(dataDir));
 }
 
 /** Returns whether a node last reported that it owns a run's partition. Any other would forward a request. */

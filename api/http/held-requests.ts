@@ -41,7 +41,5 @@ const byNode = new WeakMap<ControlClient, HeldRequests>();
 
 /** Returns the requests of the server that uses this client. */
 export function heldRequestsOf(node: ControlClient): HeldRequests {
-  const held = byNode.get(node) ?? new HeldRequests();
-  byNode.set(node, held);
-  return held;
+  return byNode.getOrInsertComputed(node, () => new HeldRequests());
 }

@@ -123,9 +123,7 @@ export async function awaitedRun(
 /** Coalesces concurrent reads, because many clients may watch the same run. */
 const coalescers = new WeakMap<ControlClient, RequestCoalescer>();
 function coalescerFor(node: ControlClient): RequestCoalescer {
-  const known = coalescers.get(node) ?? new RequestCoalescer(realPorts.timers);
-  coalescers.set(node, known);
-  return known;
+  return coalescers.getOrInsertComputed(node, () => new RequestCoalescer(realPorts.timers));
 }
 
 /** Names a caller for event histories and the audit log. */

@@ -69,7 +69,7 @@ const way = relative('.', folder) || '.';
 console.log(`
 next:
   cd ${/\s/.test(way) ? JSON.stringify(way) : way}
-  npm start                           # run app.ts, which starts a workflow (Node.js 24 or newer)
+  npm start                           # run app.ts, which starts a workflow (Node.js 26)
   npx skein run workflows/welcome.ts  # run the workflow alone
   npm run dev                         # run and test it on every save
   see README.md for more`);

@@ -141,8 +141,6 @@ export class Backlog {
   }
 
   #loadOf(type: string): TypeLoad {
-    const load = this.#types.get(type) ?? { waiting: 0, turnsMs: [], leastMs: 0 };
-    this.#types.set(type, load);
-    return load;
+    return this.#types.getOrInsertComputed(type, () => ({ waiting: 0, turnsMs: [], leastMs: 0 }));
   }
 }

@@ -52,7 +52,7 @@ export function inTraceOf<T>(
 /** Runs a tool. If a failure handler has called it, the requests that it sends continue this context. */
 export function keepingMark<T>(caller: Carrier | undefined, work: () => T): T {
   const marked = handlesFailure(caller) ? caller : undefined;
-  // Browsers load this file too, so it has no static import. Node has this function since 20.16.
+  // Browsers load this file too, so it has no static import.
   const hooks = marked && process.getBuiltinModule?.('node:async_hooks');
   if (hooks) handlerCall ??= new hooks.AsyncLocalStorage();
   return handlerCall ? handlerCall.run(marked, work) : work();

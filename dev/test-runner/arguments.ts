@@ -43,7 +43,7 @@ export function parseTestArgs(args: readonly string[]): TestArgs | { readonly er
     args.find((arg) => arg.startsWith(`${option}=`))?.slice(option.length + 1);
   const node = given('--node');
   if (node !== undefined && !/^\d+$/.test(node))
-    return { error: `--node takes a major version, such as --node=24, but got "${node}".` };
+    return { error: `--node takes a major version, such as --node=26, but got "${node}".` };
   const nats = NATS_CHOICES.find((choice) => choice === given('--nats'));
   if (nats !== given('--nats'))
     return {

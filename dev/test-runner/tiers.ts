@@ -44,7 +44,7 @@ export const NIGHTLY_DRILLS: readonly string[] = [
   'tenants',
 ];
 
-const SUPPORTED_MAJORS = [24, 26];
+const SUPPORTED_MAJORS = [26];
 /** The tests whose results depend on the behaviour of nats-server. */
 const STORAGE_TESTS =
   /\/(shared-state|log-store|jetstream-[\w-]+|nats-[\w-]+|loss-monitor|lagging-replica|backup-streams|replicas-setting|doctor|nuke|durability)\.(full\.|nightly\.)?test\.ts$/;

@@ -122,8 +122,7 @@ async function storeStreams(
     clock: realClock,
     onWait: onProgress,
     write: (stream, message) => {
-      const writer = writers.get(stream) ?? new StreamParts(archive, stream);
-      writers.set(stream, writer);
+      const writer = writers.getOrInsertComputed(stream, () => new StreamParts(archive, stream));
       onProgress(`copying ${stream}; ${++count} messages so far`);
       return writer.write(message);
     },

@@ -51,13 +51,9 @@ function checkSandboxLevel(level: SandboxLevel): Finding {
     );
   const reached = `isolated-vm ${isolatedVm} sandboxes in ${enclosureOf(level)}`;
   const [first] = missing;
-  const canConnect = level.node.startsWith('v24.') && !level.namespaces.includes('net');
-  const network = canConnect
-    ? '; Node 24 has no network permission, so only the isolate keeps skills off the network'
-    : '';
   if (first)
     return warn(
-      `${reached}, without ${missing.map(({ layer }) => layer).join(', ')}${network}`,
+      `${reached}, without ${missing.map(({ layer }) => layer).join(', ')}`,
       `For ${first.layer}: ${first.how}`,
     );
   return ok(`${reached}, all isolation layers active`);

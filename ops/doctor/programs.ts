@@ -4,7 +4,7 @@ import { NATS_VERSIONS } from '../../contracts/index.ts';
 import { findProgram, operatingSystem } from '../../host/index.ts';
 import { type Check, fail, ok, skipped, warn } from './check.ts';
 
-const NODE_MAJOR_MIN = 24;
+const NODE_MAJOR_MIN = 26;
 
 export const nodeVersionCheck: Check = {
   layer: 'node version',

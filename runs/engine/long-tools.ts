@@ -158,8 +158,10 @@ export class LongTools {
     execute: Execute,
   ): Promise<Result<Json>> {
     const key = keyOf(attempt);
-    const long = this.#calls.get(key) ?? new LongCall(attempt, call, this.#timers, execute);
-    this.#calls.set(key, long);
+    const long = this.#calls.getOrInsertComputed(
+      key,
+      () => new LongCall(attempt, call, this.#timers, execute),
+    );
     if (run.isLeaving) long.drain();
     const result = await long.follow(call, run.restarting);
     if (result === DETACHED) return result;

@@ -54,8 +54,7 @@ export class PoolPressure {
   }
 
   #hold(tenant: TenantId): Promise<void> {
-    const held = this.#held.get(tenant) ?? [];
-    this.#held.set(tenant, held);
+    const held = this.#held.getOrInsertComputed(tenant, () => []);
     return new Promise((send) => held.push(send));
   }
 

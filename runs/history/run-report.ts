@@ -156,8 +156,7 @@ async function reportOf(
   notes: KeyValue | undefined,
   waits: CurrentWaits | undefined,
 ): Promise<Result<CachedReport>> {
-  const known = cache.get(runs) ?? new Map<string, CachedReport>();
-  cache.set(runs, known);
+  const known = cache.getOrInsertComputed(runs, () => new Map<string, CachedReport>());
   const key = `${run.runId} ${run.changedAtMs}`;
   const before = known.get(key);
   if (before) return success(before);

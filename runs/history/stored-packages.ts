@@ -19,9 +19,10 @@ export class StoredPackages {
   #sourcesLength = 0;
 
   static of(journal: JournalReader): StoredPackages {
-    const packages = StoredPackages.#ofJournals.get(journal) ?? new StoredPackages(journal);
-    StoredPackages.#ofJournals.set(journal, packages);
-    return packages;
+    return StoredPackages.#ofJournals.getOrInsertComputed(
+      journal,
+      () => new StoredPackages(journal),
+    );
   }
 
   private constructor(journal: JournalReader) {

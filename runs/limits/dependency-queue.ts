@@ -146,9 +146,10 @@ export class DependencyQueue<Call extends QueuedCall> {
   }
 
   #breakerOf(tenant: string): Breaker {
-    const breaker = this.#breakers.get(tenant) ?? new Breaker(this.#parts.clock.monotonicMs());
-    this.#breakers.set(tenant, breaker);
-    return breaker;
+    return this.#breakers.getOrInsertComputed(
+      tenant,
+      () => new Breaker(this.#parts.clock.monotonicMs()),
+    );
   }
 
   #place(call: Call): void {

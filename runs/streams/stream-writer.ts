@@ -153,8 +153,7 @@ export class StreamWriter implements RunStream {
     }
     this.#batch ??= { calls: new Map(), written: Promise.withResolvers(), bytes: 0 };
     const batch = this.#batch;
-    const outputs = batch.calls.get(sourceKeyOf(source)) ?? [];
-    batch.calls.set(sourceKeyOf(source), outputs);
+    const outputs = batch.calls.getOrInsertComputed(sourceKeyOf(source), () => []);
     batch.bytes += bytes;
     append(outputs);
     void this.#write();

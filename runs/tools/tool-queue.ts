@@ -76,10 +76,10 @@ export class ToolQueue {
     const slot = this.#parts.take(call);
     if (slot) return slot;
     const waiter = { call, onReady };
-    entryOf(this.#byRun, call.runId, () => new Map()).set(call.step, waiter);
-    const lines = entryOf(this.#byTenant, call.tenant, () => new Map());
+    this.#byRun.getOrInsertComputed(call.runId, () => new Map()).set(call.step, waiter);
+    const lines = this.#byTenant.getOrInsertComputed(call.tenant, () => new Map());
     const { runStartMs = Number.MAX_SAFE_INTEGER } = call;
-    entryOf(lines, lineOf(call), () => new CallLine<Waiter>()).add(waiter, runStartMs);
+    lines.getOrInsertComputed(lineOf(call), () => new CallLine<Waiter>()).add(waiter, runStartMs);
     return undefined;
   }
 
@@ -153,12 +153,6 @@ export class ToolQueue {
     if (line?.delete(waiter) && line.size === 0) lines?.delete(lineOf(call));
     if (lines?.size === 0) this.#byTenant.delete(call.tenant);
   }
-}
-
-function entryOf<Key, Value>(map: Map<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
-  const value = map.get(key) ?? create();
-  map.set(key, value);
-  return value;
 }
 
 function moveToEnd<Key, Value>(map: Map<Key, Value>, key: Key): void {

@@ -148,8 +148,7 @@ export async function startOnce(
     if (await exists()) return undefined;
     return error.code === 'RUN_CONFLICT' || error.code === 'JOURNAL_CONFLICT' ? NOT_YET : error;
   };
-  const late = lateAttempts.get(node) ?? new Map<string, Attempt>();
-  lateAttempts.set(node, late);
+  const late = lateAttempts.getOrInsertComputed(node, () => new Map<string, Attempt>());
   const key = `${runId} ${causedAtMs}`;
   const earlier = late.get(key);
   // Its confirmation may have been lost.

@@ -184,8 +184,10 @@ export class NodeCode {
         'a function that every node has in startNode({ tools }), because an idempotency key may place the run on any node';
       return refuse('tools', `${own}, which only this call has`, expected);
     }
-    const loan = this.#loans.get(runId) ?? { callers: 0, end: tools.lend(runId, functions) };
-    this.#loans.set(runId, loan);
+    const loan = this.#loans.getOrInsertComputed(runId, () => ({
+      callers: 0,
+      end: tools.lend(runId, functions),
+    }));
     loan.callers++;
     return success(() => {
       if (--loan.callers > 0) return;

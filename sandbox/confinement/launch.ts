@@ -26,8 +26,6 @@ const ISOLATED_VM_MIN = '7.0.1';
 export const HOST_PRIORITY = 10;
 /** WebAssembly pages per MiB, used to cap each WebAssembly memory at the host's memory class. */
 const PAGES_PER_MIB = 16;
-/** Node 24 has no network scope in its permission model, and refuses the flag. */
-const HAS_NETWORK_PERMISSION: boolean = process.allowedNodeEnvironmentFlags.has('--allow-net');
 
 export interface LaunchOptions {
   readonly tools: LaunchTools;
@@ -62,7 +60,7 @@ export function launchSpec(options: LaunchOptions): ProcessSpec {
     '--permission',
     '--allow-addons',
     '--allow-fs-read=*',
-    ...(HAS_NETWORK_PERMISSION ? ['--allow-net'] : []),
+    '--allow-net',
     '--no-warnings',
     hostMainOf(options),
     ...(wrapper.isDataLimited ? [String(dataLimitBytes(memoryClassMiB))] : []),

@@ -90,9 +90,11 @@ export class AuditWindow {
   }
 
   #listingOf(fact: AuditFact): Listing {
-    const listing = this.#listings.get(fact.decision.id) ?? { fact, singles: 0, counts: new Map() };
-    this.#listings.set(fact.decision.id, listing);
-    return listing;
+    return this.#listings.getOrInsertComputed(fact.decision.id, () => ({
+      fact,
+      singles: 0,
+      counts: new Map(),
+    }));
   }
 }
 

@@ -247,8 +247,7 @@ function isValidSignature(
   signed: SignedPackage,
   payload: () => Uint8Array,
 ): boolean {
-  const known = verdicts.get(signed) ?? new Map<string, boolean>();
-  verdicts.set(signed, known);
+  const known = verdicts.getOrInsertComputed(signed, () => new Map<string, boolean>());
   const name = `${signature.keyid} ${signature.sig}`;
   const verdict = known.get(name) ?? isSignatureOf(signature, signer.publicKey, payload());
   known.set(name, verdict);

@@ -51,9 +51,10 @@ export class ActorTable {
 
   /** Returns the rows of a partition, which is empty if it is new. */
   partition(name: string): PartitionRows {
-    const rows = this.#partitions.get(name) ?? new PartitionRows(this, ++this.#lastId, name);
-    this.#partitions.set(name, rows);
-    return rows;
+    return this.#partitions.getOrInsertComputed(
+      name,
+      () => new PartitionRows(this, ++this.#lastId, name),
+    );
   }
 
   /** Returns the partitions that have been written to. */

@@ -38,8 +38,10 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
     failure('JOURNAL_UNAVAILABLE', { reason: 'the key-value store is closed' });
 
   const store = (name: string, key: string, { entry, counters }: KeyWrite): void => {
-    const space = spaces.get(name) ?? { counters, entries: new Map<string, StoredEntry>() };
-    spaces.set(name, space);
+    const space = spaces.getOrInsertComputed(name, () => ({
+      counters,
+      entries: new Map<string, StoredEntry>(),
+    }));
     space.entries.set(key, entry);
     space.counters = mustPurge(counters)
       ? afterPurge(counters, purgeTombstones(space.entries))

@@ -24,7 +24,7 @@ export default function setup(project: TestProject) {
     tarball: pack(root),
     createSkein: pack(join(root, 'bin/create-skein')),
     gitUrl: `git+file://${repository}`,
-    nodes: Object.fromEntries([20, 24, 26].map((major) => [major, newestNode(major)])),
+    nodes: Object.fromEntries([20, 26].map((major) => [major, newestNode(major)])),
   });
   return () => fs.rmSync(folder, { recursive: true, force: true });
 }

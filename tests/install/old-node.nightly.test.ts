@@ -1,4 +1,4 @@
-/** The installed package on Node 20. */
+/** On an unsupported Node, the installed package names the version that it needs, and the launcher obtains it. */
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { createServer } from 'node:http';
@@ -17,7 +17,7 @@ beforeAll(() => machine.install(artifacts.tarball));
 it.each(['skein', 'skein/testing'])('refuses to import %s, in one sentence', async (entry) => {
   write('load.mjs', `await import('${entry}').catch((error) => console.log(error.stack));`);
   expect((await run(['node', 'load.mjs'])).stdout).toBe(
-    `Error: Importing skein needs Node 24 (24.20 or later) or 26 (26.3 or later), but this is Node ${machine.node.version}; skein/client and the skein command work on this version.\n`,
+    `Error: Importing skein needs Node 26 (26.3 or later), but this is Node ${machine.node.version}; the skein command obtains a suitable Node by itself.\n`,
   );
 });
 

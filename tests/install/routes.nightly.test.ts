@@ -1,4 +1,4 @@
-/** Every way to install Skein ends in a working demo, on an old Node and on the newest of each supported major version. */
+/** Every way to install Skein ends in a working demo, on the newest Node 26 and on an old Node, where the launcher obtains Node 26. */
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ const ROUTES = {
   'create-skein': (machine) => machine.create(),
 };
 
-describe.each([20, 24, 26])('on Node %i', (major) => {
+describe.each([20, 26])('on Node %i', (major) => {
   describe.each(Object.keys(ROUTES))('an install by %s', (route) => {
     const machine = machineWithNode(major);
 

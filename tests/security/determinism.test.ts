@@ -51,8 +51,7 @@ describe('a run', () => {
     expect(JSON.stringify(reports[0]?.result)).toContain('2023-11-14T22:13:20');
   });
 
-  // Node 24 has no Temporal.
-  test.runIf('Temporal' in globalThis)('sees the same clock through Temporal', async () => {
+  test('sees the same clock through Temporal', async () => {
     const source = handlerOf(
       'return [String(Temporal.Now.instant()), String(Temporal.Now.plainDateTimeISO())];',
     );

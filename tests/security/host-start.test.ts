@@ -34,9 +34,7 @@ describe('a host without operating system confinement', () => {
     expect(['ERR_ACCESS_DENIED', 'ERR_DLOPEN_DISABLED']).toContain(codes.addon);
   });
 
-  // Node 24 has no network permission, so the network namespace covers this; see
-  // os-confinement.test.ts.
-  it.skipIf(process.version.startsWith('v24.'))('cannot use the network', () => {
+  it('cannot use the network', () => {
     expect(codes).toMatchObject({
       connect: 'ERR_ACCESS_DENIED',
       listen: 'ERR_ACCESS_DENIED',

@@ -66,8 +66,7 @@ export async function mayHaveServerOlderThan(
 /** Returns the servers by address, and asks those whose version is due. */
 function knownServers(connection: NatsConnection): ReadonlyMap<string, Known> {
   const nowMs = realClock.monotonicMs();
-  const known = knownByConnection.get(connection) ?? new Map<string, Known>();
-  knownByConnection.set(connection, known);
+  const known = knownByConnection.getOrInsertComputed(connection, () => new Map<string, Known>());
   for (const server of connection.getServers()) {
     const unasked = { server, version: Promise.resolve(undefined), askAgainAtMs: nowMs };
     const entry = known.get(server.listen) ?? {

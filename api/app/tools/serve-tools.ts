@@ -64,12 +64,6 @@ export async function serveTools(
   connection: Connection,
   options: ServeOptions,
 ): Promise<Pick<Replica, 'close'>> {
-  if (typeof WebSocket === 'undefined')
-    throw invalidArgument(
-      'runtime',
-      `Node.js ${process.version}`,
-      'Node.js 22 or newer, which has WebSocket',
-    );
   const { urls } = connection;
   // The WebSocket of Node.js cannot use a forward proxy. A redirect may lead to one.
   const mayUseProxy = urls.some(

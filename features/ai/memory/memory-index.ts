@@ -41,8 +41,10 @@ export class MemoryIndex {
     this.#keywords.add(entry.id, wholeText(entry));
     if (!vector || embedder === undefined) return;
     const name = tableName({ embedder, values: vector });
-    const table = this.#vectors.get(name) ?? new VectorTable(paddedLength(vector));
-    this.#vectors.set(name, table);
+    const table = this.#vectors.getOrInsertComputed(
+      name,
+      () => new VectorTable(paddedLength(vector)),
+    );
     table.add(entry.id, vector);
   }
 

@@ -36,7 +36,7 @@ const DIRECT_IMPORTS = new Set([
   'runtime/features/feature-loader.ts > host/module-beside.ts',
   // Every worker thread loads this file, and needs nothing else of store/.
   'sandbox/kill-switch/halt-folder.ts > store/sqlite/database-file.ts',
-  // `skein/plan` works on Node 20, and the whole of contracts/ does not.
+  // An application loads `skein/plan`, which needs nothing else of contracts/.
   'runs/plan/builder/branches.ts > contracts/text/syntax-tree.ts',
   // The client runs in browsers, and the whole of contracts/ needs Node.
   'api/app/publication.ts > contracts/tenants/deployment.ts',

@@ -67,7 +67,7 @@ describe('the tiers', () => {
 
   // The files are selected by the names of the helpers that they call, which a rename would silently break.
   it('run the sandbox tests on the newest Node of each supported major version', () => {
-    expect(parts['newest-node'].map(({ nodeMajor }) => nodeMajor)).toEqual([24, 26]);
+    expect(parts['newest-node'].map(({ nodeMajor }) => nodeMajor)).toEqual([26]);
     for (const { files } of parts['newest-node']) expect(files.length).toBeGreaterThanOrEqual(20);
   });
 
@@ -107,11 +107,11 @@ describe("the runner's arguments", () => {
   it('recreate the conditions of a failure', () => {
     const file = 'tests/security/cpu.test.ts';
     const [command] = rerunCommands([
-      { file, flags: ['--bare', '--node=24', '--nats=2.9', '--all-rounds'] },
+      { file, flags: ['--bare', '--node=26', '--nats=2.9', '--all-rounds'] },
     ]);
     expect(parseTestArgs(command.split(' ').slice(3))).toEqual({
       stages: [
-        { title: 'named tests', files: [file], nodeMajor: 24, nats: '2.9', allRounds: true },
+        { title: 'named tests', files: [file], nodeMajor: 26, nats: '2.9', allRounds: true },
       ],
       isBare: true,
       isJson: false,
