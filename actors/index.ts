@@ -83,6 +83,7 @@ export {
 } from './durable/turn-output.ts';
 export type {
   Caller as ActorCaller,
+  CallingRun,
   DurableActorTurn,
   StoredActorState,
 } from './durable/turn-request.ts';
@@ -113,6 +114,9 @@ export {
   isHeldInTime,
   type PeerAnswered,
 } from './execution.ts';
+export { askWithFaults, withTurnFaults } from './faults/actor-faults.ts';
+export { ApplicationFaults, type ApplicationHit } from './faults/application-faults.ts';
+export { withToolFaults } from './faults/tool-faults.ts';
 export {
   type CallContract,
   type ContractTerms,

@@ -253,6 +253,7 @@ export class NodeLifecycle {
       pool,
       log: opened.log,
       virtual: virtual.actors,
+      faults: parts.faults.application,
       services: { ...effects.poolArgs, ...rules.poolArgs, kv },
       sharedKindsOf: parts.tenants.sharedKindsOf,
       refusalOf: (tenant) => effects.tenants.refusal(tenant),

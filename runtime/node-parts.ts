@@ -280,7 +280,13 @@ export class NodeParts {
     );
     this.connected = openConnectedTools(base, this);
     this.workflows = {
-      ...openWorkflows(base, this.services, () => this.actors, this.stopping.signal),
+      ...openWorkflows(
+        base,
+        this.services,
+        () => this.actors,
+        this.stopping.signal,
+        this.faults.application,
+      ),
       // No replica can reach a temporary node outside a cluster.
       connected: options.resumesRuns === false && !opened.cluster ? undefined : this.connected,
       flow: this.flow,

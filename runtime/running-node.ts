@@ -145,6 +145,7 @@ export class RunningNode implements SkeinNode {
     acceptNewCode(this.runs);
     warnOfBareSignals(this.runs, main.system.log);
     this.faults = {
+      application: parts.faults.application,
       inject: (request) => parts.faults.inject(request),
       reach: (nodes, timeoutMs) => parts.faults.reach(nodes, timeoutMs),
       holdRestartsWith: (hold) => parts.faults.holdRestartsWith(bindContext(hold, inEmptyContext)),

@@ -2,6 +2,7 @@
 
 import type {
   ActorMessage,
+  ApplicationFaults,
   CallContract,
   HostsStatus,
   ProfileRequest,
@@ -233,6 +234,8 @@ export interface SkeinNode {
   readonly faults: Pick<NodeFaults, 'inject' | 'reach' | 'holdRestartsWith'> & {
     /** Sends a request of the experiment to another node of the same operator. */
     readonly relay: FaultRelay['send'];
+    /** @internal The faults of the application's calls and replicas on this node. */
+    readonly application?: Pick<ApplicationFaults, 'set' | 'onHit'>;
   };
   /** The agent memories and document indexes of all tenants. */
   readonly memories: MemoriesApi;

@@ -35,9 +35,21 @@ export interface QueuedTurn {
   readonly cause: TurnCause;
 }
 
+/** The run that calls an actor. */
+export interface CallingRun {
+  readonly runId: string;
+  readonly workflow: string;
+}
+
 /** The sender of a call. `version` is the `NAME@VERSION` of a workflow or an actor that a tenant has deployed. */
 export type Caller =
-  { readonly kind: 'client' } | { readonly kind: 'code'; readonly version?: string | undefined };
+  | { readonly kind: 'client' }
+  | {
+      readonly kind: 'code';
+      readonly version?: string | undefined;
+      /** It is sent only while faults are injected, for their scopes. */
+      readonly run?: CallingRun;
+    };
 
 /** One turn, with what its code and its runner need to know about it. */
 export interface DurableActorTurn {

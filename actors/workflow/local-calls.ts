@@ -38,6 +38,9 @@ import {
   strayErrorText,
 } from '../../sandbox/index.ts';
 import type { ActorMessage } from '../durable/actor-message.ts';
+import type { CallingRun } from '../durable/turn-request.ts';
+import type { ApplicationFaults } from '../faults/application-faults.ts';
+import { withToolFaults } from '../faults/tool-faults.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
 import { CallerContexts } from './caller-contexts.ts';
 import { shownError } from './shown-error.ts';
@@ -50,10 +53,12 @@ import type { ToolOutput } from './tool-output.ts';
 export interface LocalCallsParts extends Pick<SkillPoolArgs, 'policy' | 'policyGeneration'> {
   readonly system: ActorSystem;
   readonly halted?: HaltCheck | undefined;
+  readonly faults?: ApplicationFaults | undefined;
   readonly askActor: (
     message: ActorMessage,
     trace?: TraceContext,
     version?: string,
+    run?: CallingRun,
   ) => Promise<Result<Json>>;
 }
 
@@ -105,14 +110,16 @@ export class LocalCalls {
     input: Json | undefined,
     call: LocalCall,
   ): Promise<Result<Json>> {
-    const { system } = this.#parts;
+    const { system, faults } = this.#parts;
     const valid = await validateInput(tool, decodeValue(input));
     if ('invalidInput' in valid)
       return failure('INPUT_INVALID', { of: name, ...valid.invalidInput });
     const allowed = await this.authorizeTool(name, input, call);
     if (!allowed.ok) return allowed;
-    return attemptTool(name, call, system.timers, (output) =>
-      invoke(name, tool, valid.value, call, { log: system.log, output }),
+    return withToolFaults(faults, name, call, (attempt) =>
+      attemptTool(name, attempt, system.timers, (output) =>
+        invoke(name, tool, valid.value, attempt, { log: system.log, output }),
+      ),
     );
   }
 
@@ -143,8 +150,14 @@ export class LocalCalls {
     const message = { skill: kind, key, type, payload, tenant, timeoutMs, idempotencyKey };
     const cause = trace ? causedBy(trace, callerTrace) : callerTrace;
     const traced = cause && { callerTrace: cause };
+    const run = { runId: call.runId, workflow: call.workflow ?? call.caller.manifest.name };
     const ask = () =>
-      this.#parts.askActor({ ...message, ...traced, ...(context && { context }) }, trace, version);
+      this.#parts.askActor(
+        { ...message, ...traced, ...(context && { context }) },
+        trace,
+        version,
+        run,
+      );
     const request = requestOf(
       'actor.ask',
       [kind, key ?? null, type ?? null, payload ?? null],

@@ -38,6 +38,8 @@ export interface ToolSink {
 export interface LocalCall {
   /** The calling workflow, which is the principal for the policy. */
   readonly caller: SkillPackage;
+  /** The name of the calling workflow. Default: that of its package. */
+  readonly workflow?: string | undefined;
   readonly grants: CapabilityGrants;
   readonly runId: RunId;
   readonly tenant: TenantId;
@@ -48,6 +50,8 @@ export interface LocalCall {
   /** Identifies the call across its attempts. */
   readonly task: string;
   readonly attempt: number;
+  /** The call has been lost so often that another loss could pause its run. */
+  readonly isLastChance?: boolean;
   readonly timeoutMs: number;
   readonly heartbeatTimeoutMs?: number | undefined;
   /** The last progress of the earlier attempts. */

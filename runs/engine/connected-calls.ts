@@ -11,6 +11,7 @@ import {
   resultOfToolReply,
   timedOut,
   toolRequestOf,
+  withToolFaults,
 } from '../../actors/index.ts';
 import {
   failure,
@@ -224,11 +225,7 @@ export class ConnectedCalls {
     const drain = long && { drainMs: drainMsOf(!isOnce(call.skill)) };
     const permit = this.#open.get(delivery)?.permit;
     let state: DeliveryEnd['state'] | undefined;
-    const execution = await perform(call, async (local) => {
-      if (call.live.cancellation && !isRepeatAfterCancel) local.abort.abort();
-      const allowed =
-        age === 'new' && (await run.args.workflows.calls.authorizeTool(wanted.tool, input, local));
-      if (allowed && !allowed.ok) return allowed;
+    const follow = async (local: LocalCall): Promise<Result<Json>> => {
       const end = await this.#tools.deliveries.follow(delivery, {
         wanted,
         request:
@@ -246,11 +243,19 @@ export class ConnectedCalls {
       });
       ({ state } = end);
       const owner = this.#tools.slots.ownerOf(delivery.replica);
-      const result =
-        state === 'ignored'
-          ? ignoredCancellation(call.skill)
-          : resultOf(end, wanted.tool, { ...delivery, owner }, local);
-      if (permit && state !== 'unsent') settlePermit(permit, state, result);
+      return state === 'ignored'
+        ? ignoredCancellation(call.skill)
+        : resultOf(end, wanted.tool, { ...delivery, owner }, local);
+    };
+    const execution = await perform(call, async (local) => {
+      if (call.live.cancellation && !isRepeatAfterCancel) local.abort.abort();
+      const allowed =
+        age === 'new' && (await run.args.workflows.calls.authorizeTool(wanted.tool, input, local));
+      if (allowed && !allowed.ok) return allowed;
+      // A call that an earlier incarnation has sent may have taken effect, so no fault can prevent it.
+      const faults = age === 'new' ? this.#tools.faults : undefined;
+      const result = await withToolFaults(faults, wanted.tool, local, follow);
+      if (permit && state !== 'unsent') settlePermit(permit, state ?? 'done', result);
       return result;
     });
     if (state === 'detached' || (state === 'unsent' && age !== 'stale')) return state;

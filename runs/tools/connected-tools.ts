@@ -2,6 +2,7 @@
  * The tools that applications serve over their connections. A replica connects to one node, and every
  * node sends it calls through that one. See docs/internals/workflows.md#connected-tools.
  */
+import type { ApplicationFaults } from '../../actors/index.ts';
 import {
   type ByteStream,
   failure,
@@ -24,6 +25,7 @@ import type {
   ToolMethods,
 } from './peer-messages.ts';
 import { ReplicaDirectory } from './replica-directory.ts';
+import { ReplicaFaults } from './replica-faults.ts';
 import { type ReplicaGrant, ReplicaHub } from './replica-hub.ts';
 import { ReplicaSlots, servesTenant } from './replica-slots.ts';
 import { ServedNames } from './served-names.ts';
@@ -40,6 +42,7 @@ export interface ConnectedToolsParts extends Pick<ToolQueueParts, 'wake'> {
   /** Called when a replica has connected anywhere in the cluster. */
   readonly onConnected: () => void;
   readonly stopping: AbortSignal;
+  readonly faults?: ApplicationFaults | undefined;
 }
 
 /** A replica that is connected to the cluster. */
@@ -64,13 +67,15 @@ export class ConnectedTools {
   readonly slots: ReplicaSlots;
   readonly queue: ToolQueue;
   readonly deliveries: Deliveries;
+  readonly faults: ApplicationFaults | undefined;
   readonly #parts: ConnectedToolsParts;
+  readonly #replicaFaults: ReplicaFaults | undefined;
   readonly #hub: ReplicaHub;
   readonly #directory: ReplicaDirectory;
   #cutOffTicks = 0;
 
   constructor(parts: ConnectedToolsParts) {
-    const { system, others, isCutOff, stopping, wake } = parts;
+    const { system, others, isCutOff, stopping, wake, faults } = parts;
     const call: CallNode = (node, method, request, timeoutMs) =>
       node === system.node && method !== 'dependencies'
         ? this.methods[method](request as never, undefined)
@@ -79,19 +84,31 @@ export class ConnectedTools {
       system,
       others,
       call,
-      own: () => this.#hub.statuses(),
+      own: () =>
+        this.#hub.statuses().map((status) => this.#replicaFaults?.marked(status) ?? status),
       onChange: (added, ended) => this.#onChange(added, ended),
       onTick: () => {
         this.#cutOffTicks = isCutOff() ? this.#cutOffTicks + 1 : 0;
         if (this.#cutOffTicks >= CUT_OFF_TICKS) this.#hub.disconnectAll();
+        this.#replicaFaults?.reconsider();
       },
     });
     this.names = new ServedNames(parts.values, system.timers);
     const slots = new ReplicaSlots(directory, this.names, () => this.queue.advance());
     this.#parts = parts;
     this.#directory = directory;
+    this.faults = faults;
+    this.#replicaFaults =
+      faults &&
+      new ReplicaFaults({
+        faults,
+        replicas: () => directory.all(),
+        connections: () => this.#hub.connections(),
+        announce: () => void directory.announce(),
+      });
     this.#hub = new ReplicaHub({
       system,
+      faults: this.#replicaFaults,
       register: (offer) => this.#register(offer),
       onChange: () => directory.announce(),
     });
@@ -198,6 +215,7 @@ export class ConnectedTools {
 
   #onChange(added: readonly ReplicaOffer[], ended: readonly ReplicaOffer[]): void {
     const { limiter } = this.#parts;
+    this.#replicaFaults?.noteReturns();
     for (const { tenant, tenants } of added) {
       void this.names.refresh(tenants).then(() => this.queue.advance());
       if (!limiter.holds.isLoaded(tenant)) void limiter.holds.load(tenant);

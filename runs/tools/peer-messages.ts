@@ -43,6 +43,8 @@ const StatusSchema = Type.Object({
   load: count,
   /** Left out if the receiver has it already. */
   offer: Type.Optional(OfferSchema),
+  /** The IDs of the injected faults that have chosen this replica. */
+  faults: Type.Optional(Type.Array(count)),
 });
 export type ReplicaStatus = Static<typeof StatusSchema>;
 

@@ -12,7 +12,9 @@ import {
   type ToReplica,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
+import { HeldStream } from './held-stream.ts';
 import type { ReplicaOffer, ReplicaStatus } from './peer-messages.ts';
+import type { FaultableConnection, ReplicaFaults } from './replica-faults.ts';
 import { readHello, readMessage, refusalOfReplica } from './replica-messages.ts';
 import { ReplicaSession } from './replica-session.ts';
 
@@ -32,6 +34,7 @@ export interface ReplicaHubParts {
   readonly register: (offer: ReplicaOffer) => Promise<Result<void>>;
   /** Settles when the other nodes know the state of the sessions, or after a timeout. */
   readonly onChange: () => Promise<unknown>;
+  readonly faults?: ReplicaFaults | undefined;
 }
 
 const HELLO_MS = 30_000;
@@ -44,6 +47,7 @@ const LINGER_MS = 1_000;
 export class ReplicaHub {
   readonly #parts: ReplicaHubParts;
   readonly #sessions = new Map<string, ReplicaSession>();
+  readonly #connections = new Map<ReplicaSession, FaultableConnection>();
   readonly #closed = new Set<ReplicaSession>();
 
   constructor(parts: ReplicaHubParts) {
@@ -58,12 +62,17 @@ export class ReplicaHub {
     return [...this.#sessions.values()].map(({ status }) => status);
   }
 
+  connections(): readonly FaultableConnection[] {
+    return [...this.#connections.values()];
+  }
+
   /** Makes every replica reconnect. */
   disconnectAll(): void {
     for (const session of this.#sessions.values()) session.close();
   }
 
-  accept(stream: ByteStream, grant: ReplicaGrant): void {
+  accept(given: ByteStream, grant: ReplicaGrant): void {
+    const stream = new HeldStream(given);
     const { timers, log } = this.#parts.system;
     const timeout = timers.after(HELLO_MS, stream.close);
     let session: ReplicaSession | undefined;
@@ -121,15 +130,24 @@ export class ReplicaHub {
       connectedAtMs: this.#parts.system.clock.wallMs(),
       ...(startedAtMs !== undefined && { startedAtMs }),
     };
-    const registered =
-      refuseUngranted(Object.keys(tools), grant) ?? (await this.#parts.register(offer));
     // The key is part of the ID, so that no other key can answer a replica's calls.
     const id = `${instance}@${grant.key}`;
+    const { faults, register } = this.#parts;
+    const thaw = faults?.thawOf(id);
+    if (thaw) await thaw;
+    const registered =
+      refuseUngranted(Object.keys(tools), grant) ??
+      faults?.refusalOf(id) ??
+      (await register(offer));
     return registered.ok ? success({ id, offer, hello: hello.value }) : registered;
   }
 
-  #open(stream: ByteStream, { id, offer, hello }: Admitted): Result<ReplicaSession> {
+  #open(stream: HeldStream, { id, offer, hello }: Admitted): Result<ReplicaSession> {
     const { clock, timers, log } = this.#parts.system;
+    const { onChange, faults } = this.#parts;
+    // The fault may have started while the replica's tools were being recorded.
+    const killed = faults?.refusalOf(id);
+    if (killed) return killed;
     const previous = this.#sessions.get(id);
     if (previous && previous.connection >= hello.connection) {
       const [found, expected] = [String(hello.connection), `more than ${previous.connection}`];
@@ -149,14 +167,22 @@ export class ReplicaHub {
     const disconnect = (): void => {
       log.info('replica disconnected', { replica: id });
       stream.close();
+      this.#connections.delete(session);
       this.#retire(session);
     };
-    const { onChange } = this.#parts;
+    const hasLostCalls = faults?.hasLostCalls(id) === true;
     const session = new ReplicaSession(
-      { id, offer, clock, timers, send, disconnect, onChange },
+      { id, offer, clock, timers, send, disconnect, onChange, hasLostCalls },
       hello,
     );
     this.#sessions.set(id, session);
+    this.#connections.set(session, {
+      id,
+      name: offer.name,
+      close: () => session.close(),
+      setFrozen: (isFrozen) => (isFrozen ? stream.hold() : stream.release()),
+    });
+    if (faults?.thawOf(id)) stream.hold();
     log.info('replica connected', {
       replica: id,
       tenant: offer.tenant,

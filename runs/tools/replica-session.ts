@@ -28,6 +28,8 @@ export interface SessionParts {
   readonly disconnect: () => void;
   /** Called when the state has changed. */
   readonly onChange: () => void;
+  /** The calls that the replica brings count as lost, because an injected fault has killed it. */
+  readonly hasLostCalls?: boolean;
 }
 
 interface HeldCall {
@@ -84,7 +86,9 @@ export class ReplicaSession {
     this.connection = connection;
     this.#isBlocked = isBlocked === true;
     this.#isDraining = isDraining === true && !this.#isBlocked;
-    for (const id of new Set(calls)) this.#executing.add(this.#hold(id));
+    for (const id of new Set(calls))
+      if (parts.hasLostCalls) this.#end(this.#hold(id), { state: 'lost' });
+      else this.#executing.add(this.#hold(id));
     this.#scheduleHeartbeat();
   }
 

@@ -34,6 +34,7 @@ import { encodedBytesOf, timeoutMsOf } from '../../sandbox/index.ts';
 import type { Attempt } from '../engine/attempt.ts';
 import { taskOf, withNonce } from '../engine/call-identity.ts';
 import type { CallTarget, ConnectedTarget } from '../engine/live-step.ts';
+import { FREE_RETRIES } from '../engine/retry-policy.ts';
 import { termsNow } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import { isLong } from '../engine/workflow-call-options.ts';
@@ -461,9 +462,11 @@ export class CallTargets {
     this.#executing.set(step.id, abort);
     const startMs = system.clock.monotonicMs();
     const place = { step: step.id, call, attempt };
-    const { progress } = this.#run.recordOf(step.id, call) ?? {};
+    const { progress, lost = 0, excused = 0 } = this.#run.recordOf(step.id, call) ?? {};
     const result = await execute({
       caller: this.#code,
+      workflow: args.plan.plan,
+      isLastChance: lost + excused >= FREE_RETRIES,
       grants: contract.grants,
       runId,
       tenant,

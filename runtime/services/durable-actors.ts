@@ -7,8 +7,11 @@ import {
   type ActorCaller,
   type ActorMessage,
   type ActorName,
+  type ApplicationFaults,
   actorName,
   adoptState,
+  askWithFaults,
+  type CallingRun,
   type DurableActorType,
   durableActorType,
   type IsSharedKind,
@@ -25,6 +28,7 @@ import {
   trustedAdopter,
   trustedTurns,
   turnMsOf,
+  withTurnFaults,
 } from '../../actors/index.ts';
 import {
   type Exposure,
@@ -119,6 +123,8 @@ interface Asker {
   readonly isStep?: boolean;
   /** Default: a client. */
   readonly caller?: ActorCaller;
+  /** Set if a workflow makes the call. */
+  readonly run?: CallingRun | undefined;
 }
 
 export interface NodeActorsParts {
@@ -138,6 +144,8 @@ export interface NodeActorsParts {
   /** Returns the data format that the cluster writes. */
   readonly format?: () => number | undefined;
   readonly services?: TurnServices;
+  /** @internal */
+  readonly faults?: ApplicationFaults;
   readonly log: Log;
   /**
    * Whether the node is in no cluster, so that no other node can have a missing package. Default
@@ -375,7 +383,7 @@ export class NodeActors {
    * @internal
    */
   async askAs(
-    { from, trace, correlationId = trace?.correlationId, isApi, isStep, caller }: Asker,
+    { from, trace, correlationId = trace?.correlationId, isApi, isStep, caller, run }: Asker,
     message: ActorMessage,
   ): Promise<Result<Json>> {
     const read = readActorMessage(message);
@@ -403,17 +411,24 @@ export class NodeActors {
       Math.ceil(read.value.timeoutMs - (system.clock.monotonicMs() - startMs)),
     );
     const callerTrace = read.value.callerTrace ?? (trace && causedBy(trace, undefined));
-    const answer = await virtual.send({
-      kind: actor.value.kind,
-      key: actor.value.key,
-      type: isDurable ? 'message' : type,
-      payload: isDurable ? envelopeOf(read.value, { from, caller }) : (payload ?? null),
-      idempotencyKey: isDurable ? undefined : idempotencyKey,
-      timeoutMs,
-      trace,
-      origin: { correlationId, callerTrace, ...(isStep && trace && { isStep }) },
-      refuse,
-    });
+    const send = (leftMs: number, sender = caller) =>
+      virtual.send({
+        kind: actor.value.kind,
+        key: actor.value.key,
+        type: isDurable ? 'message' : type,
+        payload: isDurable ? envelopeOf(read.value, { from, caller: sender }) : (payload ?? null),
+        idempotencyKey: isDurable ? undefined : idempotencyKey,
+        timeoutMs: leftMs,
+        trace,
+        origin: { correlationId, callerTrace, ...(isStep && trace && { isStep }) },
+        refuse,
+      });
+    const { faults } = this.#parts;
+    const answer = await (isDurable && faults?.active.length
+      ? askWithFaults(faults, { kind, key, method: type, tenant, timeoutMs, run }, (leftMs) =>
+          send(leftMs, run ? { ...caller, kind: 'code', run } : caller),
+        )
+      : send(timeoutMs));
     if (answer.kind === 'answered')
       return isDurable ? (answer.value as Result<Json>) : success((answer.value ?? null) as Json);
     const { error } = answer;
@@ -537,10 +552,12 @@ export class NodeActors {
 
   /** The reminders and durable messages of a suspended tenant fail, and so are retried until it is resumed. */
   #define(name: string, run: TurnRunner, options: KindOptions): DurableActorType {
+    const { faults } = this.#parts;
+    const faultable = faults ? withTurnFaults(faults, run) : run;
     const guarded: TurnRunner = (turn, state, ctx) => {
       const hasCaller = turn.message !== undefined && ctx.messageId === undefined;
       const refused = hasCaller ? undefined : this.#parts.refusalOf?.(turn.tenant);
-      return refused ? Promise.resolve(refused) : run(turn, state, ctx);
+      return refused ? Promise.resolve(refused) : faultable(turn, state, ctx);
     };
     return durableActorType(name, guarded, options, this.#isPlainKind, this.isSharedKind);
   }

@@ -6,6 +6,7 @@
 
 import fs from 'node:fs';
 import { resolve } from 'node:path';
+import { ApplicationFaults } from '../../actors/index.ts';
 import {
   type ActiveFaults,
   canonicalJson,
@@ -87,6 +88,8 @@ let holder:
   | undefined;
 
 export class NodeFaults {
+  /** @internal */
+  readonly application: ApplicationFaults;
   /** Undefined on a node without a data directory, which keeps `#barredInMemory` instead. */
   readonly #barredFile: string | undefined;
   #barredInMemory: string | undefined;
@@ -98,6 +101,7 @@ export class NodeFaults {
   constructor(dataDir: string, system: ActorSystem, journal: Journal, policy: PolicyRefs) {
     this.#barredFile = dataDir === 'memory' ? undefined : resolve(dataDir, FAULTS_BARRED_FILE);
     this.#process = new ProcessFaults(system.timers, this.#barredFile);
+    this.application = new ApplicationFaults(system);
     this.#system = system;
     this.#journal = journal;
     this.#policy = policy;

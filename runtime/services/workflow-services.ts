@@ -1,5 +1,6 @@
 /** Connects workflow code to the node's sandbox, tools and actors. */
 import {
+  type ApplicationFaults,
   LocalCalls,
   readTools,
   reservedBytesFor,
@@ -25,14 +26,16 @@ export function openWorkflows(
   { pool, rules, halts, hostCapacity }: NodeServices,
   actors: () => NodeActors | undefined,
   stopping: AbortSignal,
+  faults: ApplicationFaults,
 ): Omit<WorkflowParts, 'deliveries' | 'limiter'> {
   const calls = new LocalCalls({
     system,
     policy: rules.poolArgs.policy,
     policyGeneration: rules.poolArgs.policyGeneration,
     halted: halts.judge,
-    askActor: async (message, trace, version) =>
-      actors()?.askAs({ trace, isStep: true, caller: { kind: 'code', version } }, message) ??
+    faults,
+    askActor: async (message, trace, version, run) =>
+      actors()?.askAs({ trace, isStep: true, caller: { kind: 'code', version }, run }, message) ??
       failure('OVERLOADED', { reason: 'the node is starting' }),
   });
   const tools = new ToolRegistry(valueIn(readTools(options.tools)));
@@ -62,6 +65,7 @@ interface EngineParts {
   readonly partitioned: PartitionedRuns | undefined;
   readonly stopping: AbortController;
   readonly limits: Pick<NodeCallLimits, 'limiter'>;
+  readonly faults: { readonly application: ApplicationFaults };
 }
 
 /** `engine.runs` is read only once a replica has connected. */
@@ -75,6 +79,7 @@ export function openConnectedTools(
     values: opened.values,
     limiter: engine.limits.limiter,
     stopping: engine.stopping.signal,
+    faults: engine.faults.application,
     others: () => partitioned?.others() ?? [],
     callOther: partitioned?.callNode ?? (async (peer) => failure('PEER_AWAY', { peer })),
     isCutOff: () => partitioned?.isIsolated === true || partitioned?.outage() !== undefined,

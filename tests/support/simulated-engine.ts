@@ -1,5 +1,5 @@
 /** The real run engine on virtual time, with skills and tools that the test implements. */
-import { LocalCalls, ToolRegistry, verifierActor } from '../../actors/index.ts';
+import { ApplicationFaults, LocalCalls, ToolRegistry, verifierActor } from '../../actors/index.ts';
 import {
   SimulatedLife,
   seededRandom,
@@ -120,6 +120,7 @@ export function simulatedEngine({
       ports,
       log: recordingLog().log,
     });
+    const faults = new ApplicationFaults(system);
     const pool = system.spawn(poolActor, skills);
     const gate = new RunGate({ node: NODE, clock, timers, onWork: () => undefined });
     const toolSet = Object.entries(tools).map(([name, run]) => [
@@ -153,6 +154,7 @@ export function simulatedEngine({
       registry: { find },
       virtual: valueIn(virtual),
       log: system.log,
+      faults,
     });
     for (const actor of actors) void durable.register(actor).then(valueIn);
     const flow = new FlowControl({
@@ -178,7 +180,7 @@ export function simulatedEngine({
       limiter,
       flow,
       values,
-      connected: connect?.({ time, system, life, index, limiter, runs: () => runs }),
+      connected: connect?.({ time, system, life, index, limiter, faults, runs: () => runs }),
       sandbox: { open },
       deliveries: () => control,
       tools: new ToolRegistry(new Map(toolSet)),
@@ -186,7 +188,8 @@ export function simulatedEngine({
       calls: new LocalCalls({
         system,
         policy: 'grants',
-        askActor: (message) => durable.askAs({ isStep: true }, message),
+        faults,
+        askActor: (message, _trace, _version, run) => durable.askAs({ isStep: true, run }, message),
       }),
     };
     const contents = new Contents(journal, clock);
@@ -228,7 +231,7 @@ export function simulatedEngine({
       durability: 'memory',
       accounts: { wrongStepsOf: async () => success([]) },
     });
-    return { life, flow, limiter, contents, gate, runs, control, actors: durable };
+    return { life, flow, limiter, contents, gate, runs, control, actors: durable, faults };
   }
 
   const engine = {

@@ -1,9 +1,10 @@
 /** Real replicas and the real engine on virtual time. A second node, `relay`, only holds connections. */
+import { ApplicationFaults } from '../../actors/index.ts';
 import { executeTool } from '../../api/app/tools/execute-tool.ts';
 import { Replica } from '../../api/app/tools/replica.ts';
 import { declarationOf, toolSetOf } from '../../api/app/tools/serve-tools.ts';
 import { runStandIn } from '../../api/app/tools/stand-in-loop.ts';
-import { SimulatedLife } from '../../chaos/environment/index.ts';
+import { SimulatedLife, seededRandom } from '../../chaos/environment/index.ts';
 import { failure, sleep, within } from '../../contracts/index.ts';
 import { ConnectedTools } from '../../runs/index.ts';
 import { TOOL_REQUESTS } from '../../runs/tools/peer-messages.ts';
@@ -46,8 +47,10 @@ export function simulatedReplicas(options) {
   const values = memoryKeyValue({ wallMs: () => 0 });
   let replicas = 0;
 
-  function startNode(node, { time, life, index, runs, limiter = IDLE_LIMITER }) {
+  function startNode(node, { time, life, index, runs, limiter = IDLE_LIMITER, faults: own }) {
     const timers = timersOf(time, life);
+    const faults =
+      own ?? new ApplicationFaults({ clock: time.clock, timers, random: seededRandom(node) });
     const ask = async (other, method, request) => {
       const target = nodes.get(other);
       if (!TOOL_REQUESTS[method](copy(request)).ok) throw new Error(`invalid request ${method}`);
@@ -62,6 +65,7 @@ export function simulatedReplicas(options) {
       system: { node, clock: time.clock, timers, log: recordingLog().log },
       values,
       limiter,
+      faults,
       others: () => [...nodes.keys()].filter((each) => each !== node),
       callOther: async (other, method, request, timeoutMs) => {
         const reply = await within(
@@ -184,5 +188,14 @@ export function simulatedReplicas(options) {
     return Object.assign(handle, { close: () => replica.close(), kill });
   }
 
-  return { engine, time, connect, open, restartRelay, tools: () => nodes.get(OWNER).tools };
+  const faultsOf = (node) => nodes.get(node).tools.faults;
+  return {
+    engine,
+    time,
+    connect,
+    open,
+    restartRelay,
+    faultsOf,
+    tools: () => nodes.get(OWNER).tools,
+  };
 }
