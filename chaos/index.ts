@@ -4,7 +4,7 @@
  */
 export type { Checker, MakeChecker, Report } from './checkers/checker.ts';
 export type { Fact } from './facts/fact.ts';
-export { disablesNode } from './faults/fault.ts';
+export { disablesNode, type MessageFault, type ScenarioControls } from './faults/fault.ts';
 export { FAULTS } from './faults/fault-table.ts';
 export { type LiveNode, plannedId } from './live/environment.ts';
 export {
@@ -26,13 +26,31 @@ export {
   worstRuns,
 } from './live/report.ts';
 export type { ExperimentReport } from './live/results.ts';
-export { type FaultPlan, loadProfile, profileNames, readFaultPlan } from './plans/fault-plan.ts';
-export { describeEvent, type FaultEvent } from './plans/fault-schedule.ts';
+export {
+  type FaultPlan,
+  loadProfile,
+  type PlannedFault,
+  profileNames,
+  readFaultPlan,
+} from './plans/fault-plan.ts';
+export { runSchedule } from './plans/fault-runner.ts';
+export {
+  describeEvent,
+  describeScope,
+  type FaultEvent,
+  type Layout,
+  scheduleWith,
+  scopeOf,
+} from './plans/fault-schedule.ts';
+export { Fleet } from './simulator/fleet.ts';
+export { CLUSTER, type Machine, NodeProcess, threadNames } from './simulator/node-process.ts';
 export { simulate } from './simulator/simulation.ts';
-export type { SimulationOptions } from './simulator/simulation-options.ts';
+export { nodesOf, type SimulationOptions } from './simulator/simulation-options.ts';
+export { minimize } from './sweep/minimize.ts';
 export { type Shrunk, shrink } from './sweep/shrink.ts';
 export {
   type FailedSeed,
+  forEachSeed,
   runSeed,
   type SeedOptions,
   type SweepProgress,

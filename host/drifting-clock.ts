@@ -28,8 +28,8 @@ export class DriftingClock implements Clock {
     return this.#true.wallMs() + driftMs + this.#skewMs;
   };
 
-  readonly onJump = (listener: () => void): (() => void) => {
-    const stop = this.#true.onJump?.(listener);
+  readonly onJump = (listener: () => void, nextDueMs?: () => number): (() => void) => {
+    const stop = this.#true.onJump?.(listener, nextDueMs && (() => nextDueMs() - this.#skewMs));
     this.#listeners.add(listener);
     return () => {
       stop?.();

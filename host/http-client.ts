@@ -15,6 +15,7 @@ import { responseText } from './response-text.ts';
 /** Stands for the address of a name that only the proxy can resolve. It is never dialled. */
 export const RESOLVED_BY_PROXY = 'resolved by the proxy';
 
+/** One request, to an address that the egress rules have allowed. */
 export interface HttpSend {
   readonly address: string;
   /** Further checked addresses, for when `address` does not accept the connection. */

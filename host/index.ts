@@ -41,6 +41,7 @@ export {
   type HttpClient,
   type HttpHead,
   type HttpReply,
+  type HttpSend,
   RESOLVED_BY_PROXY,
   realHttpClient,
 } from './http-client.ts';

@@ -41,6 +41,7 @@ export { type WorkspaceOwner, Workspaces } from './files/workspaces.ts';
 export { type ActorTurnHandler, compileActorTurn } from './guest/actor-turn.ts';
 export { GUEST_ENCODE } from './guest/encode.ts';
 export type { HostAtWork, LeasedHost as HostProcess } from './hosts/host-process.ts';
+export { endingOfSettlement, guestConfig } from './isolate/guest-messages.ts';
 export { SKILL_FILE, scriptOf } from './isolate/module-as-script.ts';
 export {
   activeOrders,
@@ -166,7 +167,7 @@ export type {
   RunFrame,
 } from './protocol/frames.ts';
 export { exceededBound } from './protocol/json-measure.ts';
-export { textBytesOf } from './protocol/long-texts.ts';
+export { parseSplitJson, textBytesOf } from './protocol/long-texts.ts';
 export type { HeldExecution } from './run/call-hold.ts';
 export { callRate } from './run/call-rate.ts';
 export type { Checkpoint, CheckpointSink } from './run/checkpoints.ts';
@@ -198,7 +199,7 @@ export {
 } from './run/run-request.ts';
 export { exitFailure, resultOfBatchedTurn } from './run/run-result.ts';
 export type { BatchedTurn, BatchMember, RunEntry } from './run/schema-rules.ts';
-export { callSiteOf, withoutMap } from './run/source-positions.ts';
+export { callSiteOf, isAuthors, sourceOf, withoutMap } from './run/source-positions.ts';
 export {
   insteadOf,
   MISSING_GLOBALS,

@@ -3,7 +3,7 @@
 export { loadBuiltIns, loadCodeRunner, loadedCodeRunner } from './built-in/load.ts';
 export { originOf } from './bundler/build-origins.ts';
 export { declaredExports, globalsIn } from './bundler/bundle.ts';
-export { bundleLineOf, debugMapOf } from './bundler/debug-map.ts';
+export { bundleLineOf, debugMapIn, debugMapOf } from './bundler/debug-map.ts';
 export { ImportBoundary } from './bundler/importable-paths.ts';
 export { checkerOptionsOf } from './bundler/tsconfig-paths.ts';
 export { scanDeployment } from './deployments/build.ts';

@@ -18,14 +18,14 @@ const RUNS_PER_POLL = 1_000;
 const UNPROCESSABLE = 422;
 
 export class Results {
-  readonly #requests: Requests;
+  readonly #requests: Pick<Requests, 'send'>;
   readonly #waits = new Set<AbortController>();
   /** The functions that end the polled waits, each with the ID of its run. */
   readonly #polled = new Map<() => void, string>();
   #polling: AbortController | undefined;
   #held = 0;
 
-  constructor(requests: Requests) {
+  constructor(requests: Pick<Requests, 'send'>) {
     this.#requests = requests;
   }
 

@@ -16,6 +16,9 @@ import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
 import { isNotDeployed } from './upload.ts';
 import { decodeValue, encodeArgument, encodeTime, ownErrorOf } from './values.ts';
 
+type RunRequests = Pick<Requests, 'send' | 'timeoutMs' | 'close'>;
+type RunStreams = Pick<Streams, 'read' | 'close'>;
+
 /** An update that takes longer is sent again under its key, so that a silent node is noticed. */
 const UPDATE_HOLD_MS = 10_000;
 
@@ -26,12 +29,12 @@ function keyOf(method: string, options: MessageOptions): string {
 }
 
 export class AppRuns {
-  readonly #requests: Requests;
+  readonly #requests: RunRequests;
   readonly #publication: Publication | undefined;
   readonly #results: Results;
-  readonly #streams: Streams;
+  readonly #streams: RunStreams;
 
-  constructor(requests: Requests, publication: Publication | undefined, streams: Streams) {
+  constructor(requests: RunRequests, publication: Publication | undefined, streams: RunStreams) {
     this.#streams = streams;
     this.#publication = publication;
     this.#requests = requests;

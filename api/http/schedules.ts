@@ -81,7 +81,10 @@ export type ScheduleStatusView = Static<typeof ScheduleStatusSchema>;
 /** The reason may name the node's files. */
 const HIDDEN_ERROR = 'The last run could not start. An operator can see the reason.';
 
-function statusOf({ definition, ...view }: AnyScheduleView, { role }: Caller): ScheduleStatusView {
+export function statusOf(
+  { definition, ...view }: AnyScheduleView,
+  { role }: Pick<Caller, 'role'>,
+): ScheduleStatusView {
   const { name, cron, timeZone, target, overlap, isPaused, nextAtMs, last, skipped, error } = view;
   return {
     name,

@@ -23,3 +23,6 @@ export {
 export { type LogRequest, type SimulatedState, simulatedState } from './simulated-state.ts';
 export { type SimulatedStreams, simulatedStreams } from './simulated-streams.ts';
 export { type SimulatedThreads, simulatedThreads } from './simulated-threads.ts';
+export { SkippingTime } from './skipping-time.ts';
+export { installSynchronousBrotli } from './synchronous-brotli.ts';
+export { type Globals, installVirtualGlobals, withGlobals } from './virtual-globals.ts';

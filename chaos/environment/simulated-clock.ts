@@ -36,14 +36,23 @@ const DELAY_MS_MIN = 0.001;
  * time.timers.after(60_000, () => console.log('fired'));
  * await time.advance(60_000);
  */
-export function simulatedTime(startWallMs = 1_767_225_600_000): SimulatedTime {
+export function simulatedTime(startWallMs?: number): SimulatedTime {
+  return holdableTime(() => undefined, startWallMs);
+}
+
+/** Creates virtual time that does not advance while a promise from `held` is pending. */
+export function holdableTime(
+  held: () => Promise<void> | undefined,
+  startWallMs = 1_767_225_600_000,
+): SimulatedTime {
   let nowMs = 0;
   const pending = new TimerQueue();
   const immediates: (() => void)[] = [];
 
   const settle = async (): Promise<void> => {
     for (let round = 0; round < QUIET_ROUNDS; round++) await SETTLED;
-    while (immediates.length > 0) {
+    for (let hold = held(); hold || immediates.length > 0; hold = held()) {
+      if (hold) await hold;
       for (const fire of immediates.splice(0)) {
         fire();
         for (let round = 0; round < QUIET_ROUNDS; round++) await SETTLED;

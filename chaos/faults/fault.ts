@@ -91,6 +91,7 @@ export interface MessageFault extends Pick<ApplicationFault, 'scope' | 'share' |
   readonly fault: 'duplicate-messages' | 'late-messages';
 }
 
+/** The operations that faults can perform on the clients and releases of a scenario. */
 export interface ScenarioControls {
   /** Returns a function that removes the fault. */
   readonly breakMessages: (fault: MessageFault) => () => void;

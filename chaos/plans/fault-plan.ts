@@ -254,6 +254,7 @@ export const FaultPlanSchema = Type.Object(
 );
 /** A validated fault plan: which faults are injected, where and when. */
 export type FaultPlan = Static<typeof FaultPlanSchema>;
+/** One entry of a plan's `faults`. */
 export type PlannedFault = Static<typeof PlannedFaultSchema>;
 
 const check = checker(FaultPlanSchema);

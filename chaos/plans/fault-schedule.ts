@@ -32,6 +32,7 @@ export interface FaultEvent {
   readonly forMs: number;
 }
 
+/** The nodes and threads from which a schedule chooses its targets. */
 export interface Layout {
   readonly nodeIds: readonly NodeId[];
   /** The threads of each node. */

@@ -4,7 +4,6 @@
  */
 
 import type { NodeId, Random } from '../../contracts/index.ts';
-import { memoryObjects } from '../../store/index.ts';
 import { SimulatedLife, type SimulatedState, type SimulatedTime } from '../environment/index.ts';
 import type { Fact } from '../facts/fact.ts';
 import type { ClusterContext } from '../workloads/cluster-context.ts';
@@ -67,11 +66,9 @@ export class SimulatedCluster {
       lease: { ...LEASE, isStateForgetful },
       patienceMs: draws.next() < 0.5 ? 20 : 400,
       handOverAfterMs: 1_000,
-      state,
       isTroubled,
       virtual: new VirtualActorShared(emit),
       ledger: new Ledger({ time, random: random.fork('ledger'), emit, isTroubled }),
-      objects: memoryObjects(),
       skills: distributeSkills(nodeIds, random.fork('skills')),
     };
     this.#leases = new ActorLeases(state, emit, () => this.terms.virtual.copies.checkAll());

@@ -1,5 +1,5 @@
 /** The options of a simulation, their defaults, and its result. */
-import { MAIN_THREAD, type NodeId, type Random, type ThreadName } from '../../contracts/index.ts';
+import type { NodeId, Random } from '../../contracts/index.ts';
 import type { MakeChecker, Violation } from '../checkers/checker.ts';
 import type { Sometimes } from '../marks/sometimes.ts';
 import type { FaultPlan } from '../plans/fault-plan.ts';
@@ -10,6 +10,7 @@ import {
   scheduleWith,
 } from '../plans/fault-schedule.ts';
 import type { Workload } from '../workloads/names.ts';
+import { threadNames } from './node-process.ts';
 
 /** The options of one simulation. */
 export interface SimulationOptions {
@@ -71,11 +72,8 @@ export function resolveOptions(given: SimulationOptions, random: Random): Resolv
   return { ...given, nodes, threads, forMs, workload, nodeIds, schedule };
 }
 
-/** Returns the names of the main thread and of `count` worker threads. */
-export const threadNames = (count: number): readonly ThreadName[] =>
-  [MAIN_THREAD, ...Array.from({ length: count }, (_, at) => `t${at + 1}`)] as ThreadName[];
-
-function nodesOf(plan: FaultPlan | undefined, { next }: Random): number {
+/** Draws the number of nodes from the plan's range. */
+export function nodesOf(plan: FaultPlan | undefined, { next }: Random): number {
   const { min, max } = plan?.world?.nodes ?? { min: 3, max: 3 };
   return min + Math.floor(next() * (max - min + 1));
 }

@@ -7,28 +7,12 @@
  * ISSTA 2012).
  */
 
-import {
-  type Log,
-  type NodeId,
-  type Random,
-  reasonOf,
-  type ServiceFault,
-  sleep,
-} from '../../contracts/index.ts';
-import { DriftingClock } from '../../host/index.ts';
-import { type ActorSystem, observeTransitions } from '../../kernel/index.ts';
+import { type Log, type NodeId, type Random, reasonOf, sleep } from '../../contracts/index.ts';
+import { observeTransitions } from '../../kernel/index.ts';
 import { supervisor } from '../../supervisor/index.ts';
 import type { Checker, Violation } from '../checkers/checker.ts';
 import { CHECKERS } from '../checkers/checker-table.ts';
-import {
-  forbidAmbient,
-  SimulatedDisk,
-  seededRandom,
-  simulatedBus,
-  simulatedState,
-  simulatedStreams,
-  simulatedTime,
-} from '../environment/index.ts';
+import { forbidAmbient, seededRandom, simulatedTime } from '../environment/index.ts';
 import { describeFact, type Fact } from '../facts/fact.ts';
 import type { FaultEnvironment } from '../faults/fault.ts';
 import { ClusterMarks } from '../marks/cluster-marks.ts';
@@ -42,17 +26,17 @@ import { flakySpec, resetFlakyGroups } from '../workloads/flaky-supervisors.ts';
 import { bindMessagingWorkload, hubAt, hubSpecs, type Place } from '../workloads/messaging.ts';
 import { hasActors, hasCluster, hasRuns } from '../workloads/names.ts';
 import { EventLog } from './event-log.ts';
+import { Fleet } from './fleet.ts';
 import { LogObserver } from './log-observer.ts';
+import { type Machine, STRATEGY, threadNames } from './node-process.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
-import { type SimulatedNetwork, simulatedNetwork } from './simulated-network.ts';
-import { SimulatedNode, STRATEGY } from './simulated-node.ts';
+import { SimulatedNode } from './simulated-node.ts';
 import { SimulatedRuns } from './simulated-runs.ts';
 import {
   type ResolvedOptions,
   resolveOptions,
   type SimulationOptions,
   type SimulationResult,
-  threadNames,
 } from './simulation-options.ts';
 
 const STARTED_MS = 1_000;
@@ -69,7 +53,6 @@ const ASK_MS = 5_000;
 const VIOLATIONS_MAX = 20;
 const BOUNDS_MS = 500;
 const ASKED_MAX = 100;
-const RESTART_MS = 1_000;
 const CUT_MS = 1_500;
 const IN_PROGRESS_MS = 300;
 const LAST_OFFERS = 600;
@@ -97,20 +80,11 @@ class Simulation {
   readonly #random: Random;
   readonly #time = simulatedTime();
   readonly #log: EventLog;
-  readonly #bus;
-  readonly #streams;
-  readonly #network: SimulatedNetwork;
-  /** Whether nodes have direct links. The seed decides. */
-  readonly #isDirect: boolean;
+  readonly #fleet: Fleet<SimulatedNode>;
   readonly #schedule: readonly FaultEvent[];
   readonly #nodeIds: readonly NodeId[];
-  readonly #nodes = new Map<NodeId, SimulatedNode>();
   readonly #cluster: SimulatedCluster;
   readonly #runs: SimulatedRuns;
-  readonly #incarnations = new Map<NodeId, number>();
-  readonly #clocks: ReadonlyMap<NodeId, DriftingClock>;
-  readonly #disks: ReadonlyMap<NodeId, SimulatedDisk>;
-  readonly #services = new Map<NodeId, Set<ServiceFault>>();
   readonly #violations: Violation[] = [];
   readonly #checkers: readonly Checker[];
   readonly #seen = new Set<Sometimes>();
@@ -131,20 +105,19 @@ class Simulation {
     this.#nodeIds = nodeIds;
     this.#schedule = schedule;
     this.#log = new EventLog(this.#time.clock);
-    this.#bus = simulatedBus(this.#time, this.#random.fork('bus'));
-    this.#streams = simulatedStreams(this.#time, this.#random.fork('streams'));
-    this.#isDirect = this.#random.fork('knobs').next() < 0.5;
-    const state = simulatedState(this.#time, this.#random.fork('state'));
     const isStateForgetful = this.#random.fork('state/knob').next() < UNREPLICATED_SHARE;
-    this.#network = simulatedNetwork({
-      bus: this.#bus,
-      streams: this.#streams,
-      state,
+    this.#fleet = new Fleet({
+      time: this.#time,
+      random: this.#random,
+      nodeIds,
+      threads: this.#options.threads,
+      hasDirectLinks: this.#random.fork('knobs').next() < 0.5,
       isStateForgetful,
-      nodeIds: this.#nodeIds,
+      create: (machine) => this.#create(machine),
+      onReady: (node) => this.#launch(node),
+      onEnd: (node, reason) => this.#noteEnd(node, reason),
     });
-    this.#clocks = new Map(this.#nodeIds.map((id) => [id, new DriftingClock(this.#time.clock)]));
-    this.#disks = new Map(this.#nodeIds.map((id) => [id, new SimulatedDisk()]));
+    const { state } = this.#fleet;
     const isChecked = (invariant: string): boolean => plan?.verify?.includes(invariant) ?? true;
     const report = (invariant: string, what: string): void => {
       if (isChecked(invariant)) this.violate(invariant, what);
@@ -159,8 +132,8 @@ class Simulation {
       emit: (fact) => this.#emit(fact),
       isTroubled: () => !this.#isHealing,
       violate: report,
-      nodes: () => [...this.#nodes.values()].filter(({ isAlive }) => isAlive),
-      restart: ({ id }) => this.#start(id),
+      nodes: () => this.#fleet.living(),
+      restart: ({ id }) => this.#fleet.start(id),
     });
     this.#runs = new SimulatedRuns({
       time: this.#time,
@@ -168,7 +141,7 @@ class Simulation {
       emit: (fact) => this.#emit(fact),
       isQuiet: () => this.#isHealing,
       maySleep: this.#maySleep(),
-      nodes: () => [...this.#nodes.values()].filter(({ isAlive }) => isAlive),
+      nodes: () => this.#fleet.living(),
     });
     new LogObserver(state, (fact) => this.#emit(fact));
   }
@@ -185,13 +158,13 @@ class Simulation {
       places,
       uniform,
       sleep: async ({ node, thread }, ms) => {
-        const life = this.#nodes.get(node)?.lifeOf(thread);
+        const life = this.#fleet.nodes.get(node)?.lifeOf(thread);
         await sleep(this.#time.timers, ms);
         await new Promise<void>((resolve) => life?.act(resolve));
       },
       traffic: () => (this.#isQuiet ? 0 : this.#isHealing ? HEALING_TRAFFIC : 1),
     });
-    for (const id of this.#nodeIds) this.#start(id);
+    for (const id of this.#nodeIds) this.#fleet.start(id);
     if (hasRuns(workload)) this.#runs.start();
     if (this.#options.plan?.steadyState && hasActors(workload)) {
       await this.#time.advance(STARTED_MS);
@@ -210,9 +183,9 @@ class Simulation {
     if (hasCluster(workload)) await this.#checkStarts();
     await this.#end();
     for (const what of marksOfCounters(
-      this.#bus.counts,
-      [...this.#disks.values()],
-      this.#streams.opened(),
+      this.#fleet.bus.counts,
+      this.#nodeIds.map((id) => this.#fleet.diskOf(id)),
+      this.#fleet.streams.opened(),
     ))
       this.#seen.add(what);
     return {
@@ -232,20 +205,11 @@ class Simulation {
     };
   }
 
-  #start(id: NodeId): void {
-    const life = (this.#incarnations.get(id) ?? 0) + 1;
-    this.#incarnations.set(id, life);
-    this.#log.add(id, `begins its life ${life}`);
-    this.#emit({ kind: 'node began', node: `${id}#${life}` });
-    const node = new SimulatedNode(id, life, {
-      time: this.#time,
-      random: this.#random,
-      bus: this.#bus,
-      streams: this.#isDirect ? this.#streams : undefined,
-      threads: this.#options.threads,
-      clock: this.#clock(id),
-      disk: this.#disk(id),
-      brokenServices: this.#brokenServices(id),
+  #create(machine: Machine): SimulatedNode {
+    const { id, incarnation } = machine;
+    this.#log.add(id, `begins its life ${incarnation}`);
+    this.#emit({ kind: 'node began', node: `${id}#${incarnation}` });
+    return new SimulatedNode(machine, {
       hasRuns: hasRuns(this.#options.workload),
       maySleep: this.#maySleep(),
       hasCluster: hasCluster(this.#options.workload),
@@ -254,22 +218,14 @@ class Simulation {
       isQuiet: () => this.#isHealing,
       isEnding: () => this.#isQuiet,
       log: (place) => this.#logOf(place),
-      onReady: (ready, system) => this.#launch(ready, system),
-      onEnd: (ended, reason) => this.#restartLater(ended, reason),
     });
-    this.#nodes.set(id, node);
   }
 
   #maySleep(): boolean {
     return this.#schedule.every(({ fault }) => fault !== 'clock-jump');
   }
 
-  #wipe(id: NodeId): void {
-    this.#disk(id).wipe();
-    this.#emit({ kind: 'disk wiped', node: id });
-  }
-
-  #launch(node: SimulatedNode, system: ActorSystem): void {
+  #launch(node: SimulatedNode): void {
     if (!hasActors(this.#options.workload)) return;
     const terms = {
       emit: (fact: Fact) => node.life.act(() => this.#emit(fact)),
@@ -277,11 +233,10 @@ class Simulation {
       isQuiet: () => this.#isQuiet,
     };
     const children = [...hubSpecs(node.places()), flakySpec(node.name, terms)];
-    system.spawn(supervisor, { strategy: STRATEGY, children }, { name: 'launcher' });
+    node.system?.spawn(supervisor, { strategy: STRATEGY, children }, { name: 'launcher' });
   }
 
-  /** Restarts a node that has exited, as a group's supervisor does. */
-  #restartLater(node: SimulatedNode, reason: string): void {
+  #noteEnd(node: SimulatedNode, reason: string): void {
     this.#log.add(node.id, `ends: ${reason}`);
     const afterMs = this.#time.clock.monotonicMs() - node.startedMs;
     if (!node.system && afterMs > START_FAILS_MS)
@@ -290,10 +245,6 @@ class Simulation {
         `${node.name} took ${afterMs} ms to report that it cannot start: ${reason}`,
       );
     this.#emit({ kind: 'loss', what: `${node.id} ends` });
-    node.crash();
-    this.#time.timers.after(RESTART_MS, () => {
-      if (!this.#nodes.get(node.id)?.isAlive) this.#start(node.id);
-    });
   }
 
   #logOf(place: string): Log {
@@ -307,7 +258,7 @@ class Simulation {
   }
 
   #emit(fact: Fact): void {
-    const longestMs = Math.max(this.#bus.counts.longestMs, this.#streams.longestMs());
+    const longestMs = Math.max(this.#fleet.bus.counts.longestMs, this.#fleet.streams.longestMs());
     if (longestMs > this.#longestMs) {
       this.#longestMs = longestMs;
       this.#emit({ kind: 'transit', ms: longestMs });
@@ -322,7 +273,7 @@ class Simulation {
 
   /** Periodically checks resource bounds and unexpected failures of system actors, and reports hangs. */
   #watchBounds(): void {
-    for (const node of this.#nodes.values()) {
+    for (const node of this.#fleet.nodes.values()) {
       if (!node.isAlive) continue;
       for (const what of node.exceeded()) this.violate('bounds', what);
       for (const what of node.defects()) this.violate('restarts', what);
@@ -332,39 +283,8 @@ class Simulation {
     this.#time.timers.after(BOUNDS_MS, () => this.#watchBounds());
   }
 
-  #clock(id: NodeId): DriftingClock {
-    return this.#clocks.get(id) as DriftingClock;
-  }
-
-  #disk(id: NodeId): SimulatedDisk {
-    return this.#disks.get(id) as SimulatedDisk;
-  }
-
-  #brokenServices(id: NodeId): Set<ServiceFault> {
-    const broken = this.#services.get(id) ?? new Set();
-    this.#services.set(id, broken);
-    return broken;
-  }
-
   #faultEnvironment(): FaultEnvironment {
-    return {
-      network: {
-        add: this.#network.add,
-        setServerDown: this.#network.setServerDown,
-        cutState: (id) => this.#network.state.cut(id),
-      },
-      nodeIds: this.#nodeIds,
-      node: (id) => {
-        const node = this.#nodes.get(id);
-        return node?.isAlive ? node : undefined;
-      },
-      clock: (id) => this.#clock(id),
-      disk: (id) => this.#disk(id),
-      random: this.#random.fork('faults'),
-      later: (delayMs, what) => void this.#time.timers.after(delayMs, what),
-      restart: (id) => {
-        if (!this.#nodes.get(id)?.isAlive) this.#start(id);
-      },
+    return this.#fleet.environment({
       drift: (rate) => this.#emit({ kind: 'clock drift', rate }),
       loss: (what) => {
         if (what.endsWith('crashes')) this.#seen.add('a node crashed');
@@ -372,21 +292,10 @@ class Simulation {
         if (what.endsWith('hangs')) this.#seen.add('a thread hung');
         this.#emit({ kind: 'loss', what });
       },
-      breakServices: (id, fault) => {
-        const broken = this.#brokenServices(id);
-        broken.add(fault);
-        return () => void broken.delete(fault);
-      },
-      breakApplication: () => () => undefined,
-      simulated: {
-        state: this.#network.state,
-        isStateForgetful: this.#network.isStateForgetful,
-        disk: (id) => this.#disk(id),
-        wipe: (id) => this.#wipe(id),
-        rolledBack: (writes) => this.#emit({ kind: 'state lost writes', writes }),
-        damage: (node, what) => this.#emit({ kind: 'disk damage', node, what }),
-      },
-    };
+      wiped: (node) => this.#emit({ kind: 'disk wiped', node }),
+      rolledBack: (writes) => this.#emit({ kind: 'state lost writes', writes }),
+      damage: (node, what) => this.#emit({ kind: 'disk damage', node, what }),
+    });
   }
 
   // Recovery and shutdown
@@ -396,7 +305,7 @@ class Simulation {
     this.#log.add('HEAL', 'all faults end');
     this.#isHealing = true;
     faults.heal();
-    this.#network.heal();
+    this.#fleet.network.heal();
     if (hasCluster(this.#options.workload)) {
       this.#emit({ kind: 'phase', phase: 'healing' });
       await this.#cluster.verify();
@@ -416,13 +325,13 @@ class Simulation {
    * a fault, this excuses no loss: the healed cluster has had time to restore what it lacked.
    */
   async #replaceAllNodes(): Promise<void> {
-    for (const [id, node] of this.#nodes) {
+    for (const [id, node] of this.#fleet.nodes) {
       await node.readBack();
       node.crash();
-      this.#disk(id).wipe();
+      this.#fleet.diskOf(id).wipe();
       this.#emit({ kind: 'disk replaced', node: id });
     }
-    for (const id of this.#nodeIds) this.#start(id);
+    for (const id of this.#nodeIds) this.#fleet.start(id);
     await this.#time.advance(REPLACED_MS);
     await this.#runs.verify();
   }
@@ -434,7 +343,7 @@ class Simulation {
   async #checkLiveness(places: readonly Place[]): Promise<void> {
     const withinMs = this.#options.plan?.steadyState?.answersWithinMs ?? ASK_MS;
     const draws = this.#random.fork('liveness');
-    for (const [id, node] of this.#nodes) {
+    for (const [id, node] of this.#fleet.nodes) {
       if (!node.system) this.violate('liveness', `${id} is not ready`);
       for (const place of sample(places, draws)) {
         const ask = this.#expected(`${id} to ${place.node}/${place.thread}`, withinMs);
@@ -464,13 +373,13 @@ class Simulation {
    * the halt orders or while it shuts down, and must fail promptly without a bus.
    */
   async #checkStarts(): Promise<void> {
-    const [victim, other] = this.#nodes.values();
+    const [victim, other] = this.#fleet.nodes.values();
     if (!victim || !other) return;
-    const { state } = this.#network;
+    const { state } = this.#fleet.network;
     this.#emit({ kind: 'phase', phase: 'troubled' });
     victim.crash();
     const reconnect = state.cut(victim.id);
-    this.#start(victim.id);
+    this.#fleet.start(victim.id);
     for (let offeredMs = 0; offeredMs < CUT_MS; offeredMs += OFFER_EVERY_MS) {
       void other.delegation?.delegateTo(victim.id).then((reason) => {
         if (reason?.startsWith('HALTED'))
@@ -479,20 +388,20 @@ class Simulation {
       await this.#time.advance(OFFER_EVERY_MS);
     }
     reconnect();
-    this.#nodes.get(victim.id)?.crash();
-    this.#network.setServerDown(true);
-    this.#start(victim.id);
-    const { name } = this.#nodes.get(victim.id) as SimulatedNode;
+    this.#fleet.nodes.get(victim.id)?.crash();
+    this.#fleet.network.setServerDown(true);
+    this.#fleet.start(victim.id);
+    const { name } = this.#fleet.nodes.get(victim.id) as SimulatedNode;
     await this.#time.advance(FAIL_FAST_MS);
-    const now = this.#nodes.get(victim.id);
+    const now = this.#fleet.nodes.get(victim.id);
     if (now?.isAlive && now.name === name)
       this.violate('start', `${name} did not report that the bus is unavailable`);
-    this.#network.setServerDown(false);
+    this.#fleet.network.setServerDown(false);
     await this.#time.advance(STARTED_MS * 5);
     this.#emit({ kind: 'loss', what: `${victim.id} is stopped` });
     void other.delegation?.delegateLongSteps(victim.id);
     await this.#time.advance(IN_PROGRESS_MS);
-    const last = this.#nodes.get(victim.id);
+    const last = this.#fleet.nodes.get(victim.id);
     void last?.stop();
     for (let offer = 0; offer < LAST_OFFERS; offer++) {
       void other.delegation?.delegateTo(victim.id).then((reason) => {
@@ -502,15 +411,15 @@ class Simulation {
       await this.#time.advance(5);
     }
     last?.crash();
-    this.#start(victim.id);
+    this.#fleet.start(victim.id);
     await this.#time.advance(STARTED_MS * 5);
   }
 
   async #end(): Promise<void> {
-    for (const node of this.#nodes.values()) await node.readBack();
+    for (const node of this.#fleet.nodes.values()) await node.readBack();
     if (hasCluster(this.#options.workload)) this.#emit({ kind: 'phase', phase: 'ending' });
     let stopped = 0;
-    for (const [id, node] of this.#nodes) {
+    for (const [id, node] of this.#fleet.nodes) {
       void node.stop().then(
         () => stopped++,
         (thrown) => this.violate('shutdown', `${id}: ${reasonOf(thrown)}`),
@@ -518,11 +427,11 @@ class Simulation {
     }
     await this.#time.advance(30_000);
     await this.#cluster.finish();
-    if (stopped !== this.#nodes.size) {
-      this.violate('shutdown', `${this.#nodes.size - stopped} nodes did not shut down`);
+    if (stopped !== this.#fleet.nodes.size) {
+      this.violate('shutdown', `${this.#fleet.nodes.size - stopped} nodes did not shut down`);
     }
-    for (const node of this.#nodes.values()) node.crash();
-    const left = this.#nodes.size === stopped ? leaksIn(this.#nodes.values()) : [];
+    for (const node of this.#fleet.nodes.values()) node.crash();
+    const left = this.#fleet.nodes.size === stopped ? leaksIn(this.#fleet.nodes.values()) : [];
     for (const what of left) this.violate('nothing left', what);
   }
 

@@ -1,12 +1,13 @@
 /**
  * Shrinks a failing simulation to a small one that violates the same invariant. It first removes
- * faults (delta debugging, Zeller and Hildebrandt 2002), then reduces the duration, nodes and
+ * faults, then reduces the duration, nodes and
  * threads. Each step reruns the seed.
  */
 import type { FaultEvent } from '../plans/fault-schedule.ts';
 import { simulate } from '../simulator/simulation.ts';
 import type { SimulationOptions } from '../simulator/simulation-options.ts';
 import type { Workload } from '../workloads/names.ts';
+import { minimize } from './minimize.ts';
 
 /** The smallest simulation found that still violates the invariant. */
 export interface Shrunk {
@@ -68,12 +69,14 @@ export async function shrink(
     return true;
   };
 
-  await removeFaults(() => scenario, stillFails);
+  const removeFaults = (): Promise<unknown> =>
+    minimize(scenario.schedule, (rest) => stillFails({ ...scenario, schedule: rest }));
+  await removeFaults();
   for (let smaller = true; smaller;) {
     smaller = false;
     for (const candidate of smallerScenarios(scenario)) smaller ||= await stillFails(candidate);
   }
-  await removeFaults(() => scenario, stillFails);
+  await removeFaults();
   return {
     seed,
     schedule: scenario.schedule,
@@ -86,24 +89,6 @@ export async function shrink(
     runs,
     from: whole.schedule.length,
   };
-}
-
-async function removeFaults(
-  scenario: () => Scenario,
-  stillFails: (candidate: Scenario) => Promise<boolean>,
-): Promise<void> {
-  for (let parts = 2; scenario().schedule.length > 0;) {
-    const { schedule } = scenario();
-    const size = Math.ceil(schedule.length / parts);
-    let found = false;
-    for (let at = 0; at < schedule.length && !found; at += size) {
-      const rest = [...schedule.slice(0, at), ...schedule.slice(at + size)];
-      found = await stillFails({ ...scenario(), schedule: rest });
-    }
-    if (found) parts = Math.max(2, parts - 1);
-    else if (size === 1) return;
-    else parts = Math.min(schedule.length, parts * 2);
-  }
 }
 
 function smallerScenarios(scenario: Scenario): readonly Scenario[] {

@@ -80,12 +80,24 @@ const TRANSITIONS = Object.entries(LIFECYCLE).flatMap(([state, events]) =>
   Object.keys(events).map((event) => `${state} ${event}`),
 );
 
+/** Calls `passes` for each seed of a range, `jobs` at a time. */
+export async function forEachSeed(
+  { first, last, isToFirst, jobs = 1 }: Pick<SweepOptions, 'first' | 'last' | 'isToFirst' | 'jobs'>,
+  passes: (seed: number) => Promise<boolean>,
+): Promise<void> {
+  let next = first;
+  const work = async (): Promise<void> => {
+    while (next <= last) if (!(await passes(next++)) && isToFirst) next = Number.POSITIVE_INFINITY;
+  };
+  await Promise.all(Array.from({ length: jobs }, work));
+}
+
 /** Runs a range of seeds and aggregates their results. */
 export async function sweep(
   options: SweepOptions,
   onSeed: (progress: SweepProgress) => void = () => undefined,
 ): Promise<SweepReport> {
-  const { first, last, isToFirst = false, jobs = 1, run = runSeed, ...seedOptions } = options;
+  const { first, last, isToFirst, jobs, run = runSeed, ...seedOptions } = options;
   const failed: FailedSeed[] = [];
   const seen = new Set<Sometimes>();
   const taken = new Set<string>();
@@ -99,22 +111,19 @@ export async function sweep(
   const wanted = isSwarm
     ? SOMETIMES
     : ((seedOptions.plan?.sometimes ?? []) as readonly Sometimes[]);
-  let next = first;
-  const work = async (): Promise<void> => {
-    while (next <= last && !(isToFirst && failed.length > 0)) {
-      const outcome = await run({ ...seedOptions, seed: next++ });
-      seeds++;
-      events += outcome.events;
-      virtualMs += outcome.virtualMs;
-      for (const what of outcome.seen) seen.add(what);
-      for (const each of outcome.transitions) taken.add(each);
-      hashes.set(outcome.seed, outcome.hash);
-      if (outcome.isEqual) equalHashes++;
-      if (outcome.failure) failed.push(outcome.failure);
-      onSeed({ seeds, failed, virtualHours: virtualMs / MS_PER_HOUR });
-    }
-  };
-  await Promise.all(Array.from({ length: jobs }, work));
+  await forEachSeed({ first, last, isToFirst, jobs }, async (seed) => {
+    const outcome = await run({ ...seedOptions, seed });
+    seeds++;
+    events += outcome.events;
+    virtualMs += outcome.virtualMs;
+    for (const what of outcome.seen) seen.add(what);
+    for (const each of outcome.transitions) taken.add(each);
+    hashes.set(outcome.seed, outcome.hash);
+    if (outcome.isEqual) equalHashes++;
+    if (outcome.failure) failed.push(outcome.failure);
+    onSeed({ seeds, failed, virtualHours: virtualMs / MS_PER_HOUR });
+    return outcome.failure === undefined;
+  });
   return {
     seeds,
     failed: failed.toSorted((a, b) => a.seed - b.seed),

@@ -1,8 +1,6 @@
 /** The settings and resources that all nodes of a simulation share. */
 import type { LeaseTerms } from '../../cluster/index.ts';
 import type { NodeId, SkillPackage } from '../../contracts/index.ts';
-import type { Objects } from '../../store/index.ts';
-import type { SimulatedState } from '../environment/index.ts';
 import type { Ledger } from './delegated-skills.ts';
 import type { VirtualActorShared } from './virtual-actors.ts';
 
@@ -10,8 +8,6 @@ export interface ClusterContext {
   readonly lease: LeaseTerms;
   readonly patienceMs: number;
   readonly handOverAfterMs: number;
-  readonly state: SimulatedState;
-  readonly objects: Objects;
   readonly isTroubled: () => boolean;
   readonly virtual: VirtualActorShared;
   readonly ledger: Ledger;

@@ -45,7 +45,10 @@ export class DueRows {
 
   constructor(parts: DueRowsParts) {
     this.#parts = parts;
-    this.#stopWatching = parts.ports.clock.onJump?.(() => this.checkClock());
+    this.#stopWatching = parts.ports.clock.onJump?.(
+      () => this.checkClock(),
+      () => this.#timerAtMs,
+    );
     this.#wakeAt(0);
   }
 

@@ -19,8 +19,9 @@ export interface Clock {
   /**
    * Calls `listener` after the wall clock has jumped, because it was set or the machine was
    * suspended. Timers do not notice that. Returns a function that removes the listener.
+   * `nextDueMs` returns the listener's next wall-clock deadline, up to which a simulation may skip idle time.
    */
-  readonly onJump?: (listener: () => void) => () => void;
+  readonly onJump?: (listener: () => void, nextDueMs?: () => number) => () => void;
 }
 
 /** A pending timer that can be cancelled. */

@@ -19,6 +19,17 @@ export {
 export { checkPlanner, type PlannerCheckOptions } from './planner-check.ts';
 export { Probe, type ProbedMessage, type ProbeOptions, probe } from './probe.ts';
 export { ReplayDiffered, replaySkill, replayTape } from './replay-skill.ts';
+export type { ScenarioFailure, ScenarioReport } from './scenarios/report.ts';
+export { scenario } from './scenarios/scenario.ts';
+export { ScenarioFailed, type ScenarioTest, testScenario } from './scenarios/test-scenario.ts';
+export type {
+  Invariant,
+  Scenario,
+  ScenarioApp,
+  ScenarioClient,
+  ScenarioCode,
+  ScenarioProbe,
+} from './scenarios/types.ts';
 export type { SkillHandler } from './skill-host.ts';
 export type { SkillRecording, SkillRun } from './skill-run.ts';
 export {

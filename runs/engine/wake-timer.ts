@@ -17,9 +17,12 @@ export class WakeTimer {
   constructor(time: { readonly clock: Clock; readonly timers: Timers }, onDue: () => void) {
     this.#time = time;
     this.#onDue = onDue;
-    this.#stopWatching = time.clock.onJump?.(() => {
-      if (Number.isFinite(this.#firesAtMs)) this.#fireIn(0);
-    });
+    this.#stopWatching = time.clock.onJump?.(
+      () => {
+        if (Number.isFinite(this.#firesAtMs)) this.#fireIn(0);
+      },
+      () => this.#firesAtMs,
+    );
   }
 
   /** Makes the timer fire no later than the wall-clock time `atMs`. Null changes nothing. */

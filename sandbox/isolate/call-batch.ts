@@ -11,9 +11,10 @@ import type { Json } from '../../contracts/index.ts';
 import type { BatchedCall, Ending, RunFrame } from '../protocol/frames.ts';
 import { judgeInput, judgeOutput } from '../run/validate-io.ts';
 import { listWithinLimits } from './batch-output.ts';
+import { guestConfig } from './guest-messages.ts';
 import type { RunEnd } from './guest-run.ts';
 import type { Skill } from './module-as-script.ts';
-import { guestConfig, link, loadSkill, type Realm } from './realm.ts';
+import { link, loadSkill, type Realm } from './realm.ts';
 import { cpuMeter, type HostMeters, watchLimits } from './run-limits.ts';
 
 type Call = RunFrame & Skill;

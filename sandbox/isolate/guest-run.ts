@@ -20,9 +20,10 @@
 import { capabilityOf } from '../capabilities/call-table.ts';
 import { STALE_CONTEXT } from '../guest/turn-context.ts';
 import type { AnswerFrame, Ending, RestartFrame, RunFrame, TurnBatch } from '../protocol/frames.ts';
-import { judgeInput, judgeOutput } from '../run/validate-io.ts';
+import { judgeInput } from '../run/validate-io.ts';
+import { endingOfSettlement, guestConfig } from './guest-messages.ts';
 import type { Skill } from './module-as-script.ts';
-import { type GuestEntry, guestConfig, loadSkill, type Realm } from './realm.ts';
+import { type GuestEntry, loadSkill, type Realm } from './realm.ts';
 import { cpuMeter, type HostMeters, type LimitWatch, watchLimits } from './run-limits.ts';
 import { runBatch } from './turn-batch.ts';
 
@@ -360,34 +361,4 @@ export class GuestRun {
   #cpuMsAtMost(): number {
     return Math.max(0, this.#usedMs() - this.#loadMs);
   }
-}
-
-function endingOfSettlement(
-  frame: RunFrame,
-  kind: string,
-  json: string,
-): Pick<RunEnd, 'ending' | 'outputJson'> {
-  if (kind === 'batch') return { ending: { kind: 'value', value: null }, outputJson: json };
-  if (kind !== 'value') return { ending: failureEnding(JSON.parse(json)) };
-  const ending = judgeOutput(frame, json);
-  return ending.kind === 'value' ? { ending, outputJson: json } : { ending };
-}
-
-/**
- * Converts the failure that the guest reported, keeping only the fields that belong to its kind.
- */
-function failureEnding(reported: Record<string, unknown>): Ending {
-  if (reported.kind === 'out-of-memory') return { kind: 'limit', limit: 'heap' };
-  const { seq, code, capability, reason, unit } = reported;
-  const { pointer, found, expected, name, message, stack, properties, retryable, status } =
-    reported;
-  const fieldsOf: Record<string, object> = {
-    'call-failed': { seq },
-    'call-refused': { code, capability, reason },
-    refused: { reason },
-    'output-too-large': { unit },
-    'output-invalid': { pointer, found, expected },
-    threw: { name, message, stack, properties, retryable, status },
-  };
-  return { kind: reported.kind, ...fieldsOf[String(reported.kind)] } as Ending;
 }

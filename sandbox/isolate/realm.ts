@@ -13,6 +13,7 @@ import { ACTOR_LOADER, SKILL_LOADER } from '../guest/loaders.ts';
 import { GUEST_PRELUDE } from '../guest/prelude.ts';
 import type { Ending, RunFrame } from '../protocol/frames.ts';
 import type { RunEntry } from '../run/schema-rules.ts';
+import { guestConfig } from './guest-messages.ts';
 import { SKILL_FILE, type Skill, scriptOf } from './module-as-script.ts';
 
 /** The prelude's functions, which are the only entry points into the guest. */
@@ -211,38 +212,6 @@ export async function loadSkill(
   }
   return { kind: 'never-settled' };
 }
-
-/** Returns the settings of one run, as the prelude reads them. */
-export const guestConfig = ({
-  entry,
-  seed,
-  loadSeed,
-  startWallMs,
-  webAssembly,
-  log,
-  resources,
-  loadMs,
-  argumentCap,
-}: RunFrame) => ({
-  saysLoaded: loadMs > 0,
-  isActor: entry === 'actor',
-  missing: entry === 'skill' ? 'the default export is not a function' : 'it exports no `actor`',
-  seed: loadSeed ?? seed,
-  handlerSeed: loadSeed ? seed : null,
-  startWallMs,
-  webAssembly,
-  log,
-  hostCalls: resources.hostCalls,
-  hostCallsInFlight: resources.hostCallsInFlight,
-  hostCallsPerSecond: resources.hostCallsPerSecond,
-  argumentCap,
-  logBytes: resources.logBytes,
-  outputCap: {
-    bytes: resources.outputBytes,
-    depth: resources.outputDepth,
-    nodes: resources.outputNodes,
-  },
-});
 
 /** Extracts bounded strings from a value that isolated-vm copied out of the guest. */
 function errorText(thrown: unknown): { name: string; message: string; stack?: string } {

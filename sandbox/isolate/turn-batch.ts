@@ -9,7 +9,8 @@ import type { Json } from '../../contracts/index.ts';
 import type { RunFrame, TurnBatch } from '../protocol/frames.ts';
 import { judgeInput, judgeOutput } from '../run/validate-io.ts';
 import { listWithinLimits } from './batch-output.ts';
-import { guestConfig, type Realm } from './realm.ts';
+import { guestConfig } from './guest-messages.ts';
+import type { Realm } from './realm.ts';
 import { wellFormed } from './well-formed.ts';
 
 export interface BatchEnd {

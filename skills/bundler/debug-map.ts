@@ -8,10 +8,21 @@ import { mapComment, splitModule } from './inline-map.ts';
 /** Returns a source map comment with the URLs of the files, or an empty text if they are unknown. */
 export function debugMapOf(skill: SkillPackage): string {
   const { files } = originOf(skill) ?? {};
-  const map = files && splitModule(skill.source)?.map;
-  if (!files || !map) return '';
+  return files ? debugMapIn(skill.source, (_, at) => files[at]) : '';
+}
+
+/** Returns the source map comment of a bundle, with the URL of each source for which `fileOf` returns a path. */
+export function debugMapIn(
+  source: string,
+  fileOf: (name: string, at: number) => string | null | undefined,
+): string {
+  const map = splitModule(source)?.map;
+  if (!map) return '';
   const { version, names, mappings } = map;
-  const sources = map.sources.map((name, at) => (files[at] ? pathToFileURL(files[at]).href : name));
+  const sources = map.sources.map((name, at) => {
+    const file = fileOf(name, at);
+    return file ? pathToFileURL(file).href : name;
+  });
   return mapComment({ version, sources, names, mappings });
 }
 

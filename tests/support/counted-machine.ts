@@ -18,7 +18,7 @@ import {
   simulatedThreads,
 } from '../../chaos/environment/index.ts';
 // This import provides the modules of the actors that simulated threads spawn.
-import '../../chaos/simulator/simulated-node.ts';
+import '../../chaos/simulator/node-process.ts';
 import { type FramePort, type Journal, success, valueIn } from '../../contracts/index.ts';
 import type { ThreadStart } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';

@@ -40,6 +40,7 @@ export function compile(skill: SkillPackage): Script | undefined {
   return script;
 }
 
+let isIgnoringRejections = false;
 const announced = new WeakSet<Script>();
 
 /** Loads a package, and gives an attached debugger time to see a workflow before it runs. */
@@ -60,6 +61,7 @@ export async function loadForTest(path: string): Promise<Result<SkillPackage>> {
  * unhandled rejection of the test, so every promise that `act` settles is marked as handled.
  */
 export function withHandledRejections<T>(act: () => T): T {
+  if (isIgnoringRejections) return act();
   const settled: Promise<unknown>[] = [];
   const stop = promiseHooks.onSettled((promise) => void settled.push(promise));
   try {
@@ -70,6 +72,26 @@ export function withHandledRejections<T>(act: () => T): T {
   }
 }
 
+/**
+ * Keeps Node.js from reporting the rejections in any context but the main one, until the returned object is
+ * disposed of. That costs less than `withHandledRejections`, whose hook is installed in every live context.
+ */
+export function ignoreGuestRejections(): Disposable {
+  const { emit } = process;
+  process.emit = function (this: unknown, event: string, ...args: unknown[]): boolean {
+    const isRejection = event === 'unhandledRejection' || event === 'rejectionHandled';
+    const isGuests = isRejection && !(args.at(-1) instanceof Promise);
+    return isGuests || Reflect.apply(emit, this, [event, ...args]);
+  } as typeof emit;
+  isIgnoringRejections = true;
+  return {
+    [Symbol.dispose]: () => {
+      process.emit = emit;
+      isIgnoringRejections = false;
+    },
+  };
+}
+
 /** The workflow's runtime takes a read of the inherited `constructor` for a subscription, so it is hidden. */
 function markHandled(promise: Promise<unknown>): void {
   if (!Reflect.defineProperty(promise, 'constructor', { configurable: true })) return;
@@ -77,18 +99,23 @@ function markHandled(promise: Promise<unknown>): void {
   Reflect.deleteProperty(promise, 'constructor');
 }
 
+/** Returns a context with its own queue of microtasks, which `drain` runs. */
+export const newContext = (): Context =>
+  createContext(constants.DONT_CONTEXTIFY, { microtaskMode: 'afterEvaluate' });
+
+export const drain = (context: Context): void => DRAIN.runInContext(context);
+
 /** A context that executes one instance at a time. An activation from 0 starts an instance. */
 export class VmContext {
-  readonly #context: Context = createContext(constants.DONT_CONTEXTIFY, {
-    microtaskMode: 'afterEvaluate',
-  });
+  readonly #context: Context;
   /** Runs the top level of the module. */
   protected load: () => Promise<unknown>;
   readonly #entry: (...args: unknown[]) => void;
   #post: (kind: string, text: string) => void = ignore;
   #commands = 0;
 
-  constructor(script: Script) {
+  constructor(script: Script, context = newContext()) {
+    this.#context = context;
     const enclose = PRELUDE.runInContext(this.#context);
     this.#entry = enclose((kind: string, text: string) => this.#post(kind, text));
     this.load = script.runInContext(this.#context);
@@ -126,22 +153,27 @@ export class VmContext {
 
   #enter(...args: unknown[]): void {
     this.#entry(...args);
-    DRAIN.runInContext(this.#context);
+    drain(this.#context);
   }
 }
 
+interface VmSandboxParts {
+  readonly compile: typeof compile;
+  readonly newContext: typeof newContext;
+}
+
 /** Gives each session a context of its own. */
-export const VM_SANDBOX: WorkflowSandbox = {
+export const vmSandbox = (parts: VmSandboxParts): WorkflowSandbox => ({
   open: ({ skill, contract }) => {
     let instance: VmContext | undefined;
     return {
       activate: async (activation) => {
-        const script = compile(skill);
+        const script = parts.compile(skill);
         if (!script) {
           const reason = 'its source is not a bundled workflow';
           return failure('SKILL_REFUSED', { skill: skill.manifest.name, reason });
         }
-        if (activation.from === 0) instance = new VmContext(script);
+        if (activation.from === 0) instance = new VmContext(script, parts.newContext());
         return success(
           withHandledRejections(() => instance?.activate(activation, contract) ?? null),
         );
@@ -151,4 +183,6 @@ export const VM_SANDBOX: WorkflowSandbox = {
       },
     };
   },
-};
+});
+
+export const VM_SANDBOX = vmSandbox({ compile, newContext });

@@ -16,7 +16,7 @@ import {
   simulatedProcesses,
   simulatedThreads,
 } from '../../../chaos/environment/index.ts';
-import { joinedBy, NO_STREAMS } from '../../../chaos/simulator/simulated-node.ts';
+import { joinedBy, NO_STREAMS } from '../../../chaos/simulator/node-process.ts';
 import { GOSSIP_MAIN_URL, runGossipThread } from '../../../cluster/index.ts';
 import {
   type KeyValue,

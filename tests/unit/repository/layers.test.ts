@@ -21,6 +21,7 @@ const DIRECT_IMPORTS = new Set([
   'runs/code/compile-thread.ts > skills/bundler/without-types.ts',
   'skills/bundler/code-hash-thread.ts > contracts/text/syntax-tree.ts',
   'skills/bundler/scopes.ts > contracts/text/syntax-tree.ts',
+  'entry/test-kit/scenarios/simulation/coverage.ts > contracts/text/syntax-tree.ts',
   'skills/deployments/source-definitions.ts > contracts/text/syntax-tree.ts',
   'skills/deployments/references.ts > contracts/text/syntax-tree.ts',
   'skills/bundler/rewrite-thread.ts > contracts/text/syntax-tree.ts',
@@ -122,6 +123,7 @@ const DIRECT_IMPORTS = new Set([
   // A sandbox host loads only the modules that it needs.
   'sandbox/diagnostics.ts > contracts/text/credentials.ts',
   // No node loads guest source text, so the layer's index leaves it out.
+  'entry/test-kit/scenarios/simulation/vm-host.ts > sandbox/guest/prelude.ts',
   'entry/test-kit/workflows/vm-sandbox.ts > sandbox/guest/workflow-prelude.ts',
   // These parts of the test kit are not public.
   'cli/authoring/testing/sandbox-runner.ts > entry/test-kit/fake-effects.ts',

@@ -1,0 +1,157 @@
+/**
+ * Gives the scenario's own code virtual time and seeded randomness through the ordinary globals, so that the
+ * same file runs live and simulated. Only code inside `withGlobals` sees them, and a test runner does not.
+ */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { ChildProcess } from 'node:child_process';
+import nodeCrypto from 'node:crypto';
+import { syncBuiltinESMExports } from 'node:module';
+import { Socket } from 'node:net';
+import timers from 'node:timers';
+import timerPromises from 'node:timers/promises';
+import type { Random, TimerHandle } from '../../contracts/index.ts';
+
+/** What the globals stand for in one call of the scenario's code. */
+export interface Globals {
+  readonly wallMs: () => number;
+  readonly elapsedMs: () => number;
+  readonly after: (delayMs: number, fire: () => void) => TimerHandle;
+  readonly random: Random;
+  readonly fetch: (request: Request) => Promise<Response>;
+  /** Throws, because `what` would leave the simulation. */
+  readonly refuse: (what: string) => never;
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: The replaced functions have many signatures.
+type Replacement = (globals: Globals, ...args: any[]) => unknown;
+type Callback = (...args: unknown[]) => void;
+
+const current = new AsyncLocalStorage<Globals>();
+
+export const withGlobals = <T>(globals: Globals, code: () => T): T => current.run(globals, code);
+
+class VirtualTimeout {
+  readonly #start: () => TimerHandle;
+  #timer: TimerHandle;
+
+  constructor(globals: Globals, fire: () => void, delayMs: unknown, isRepeated: boolean) {
+    const due = AsyncLocalStorage.bind(() => {
+      if (isRepeated) this.refresh();
+      fire();
+    });
+    // Node treats any delay below one millisecond as one.
+    this.#start = () => globals.after(Math.max(1, Number(delayMs) || 0), due);
+    this.#timer = this.#start();
+  }
+
+  readonly ref = (): this => this;
+  readonly unref = (): this => this;
+  readonly hasRef = (): boolean => true;
+
+  refresh(): this {
+    this.#timer.cancel();
+    this.#timer = this.#start();
+    return this;
+  }
+
+  close(): void {
+    this.#timer.cancel();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+}
+
+const timer =
+  (isRepeated: boolean): Replacement =>
+  (globals, fire: Callback, delayMs: unknown, ...args: unknown[]) =>
+    new VirtualTimeout(globals, () => fire(...args), delayMs, isRepeated);
+
+const sleep: Replacement = (globals, delayMs: unknown, value: unknown, { signal } = {}) =>
+  new Promise((resolve, reject) => {
+    const timeout = new VirtualTimeout(globals, () => resolve(value), delayMs, false);
+    const abort = (): void => {
+      timeout.close();
+      reject(new DOMException('The operation was aborted', { name: 'AbortError' }));
+    };
+    if (signal?.aborted) abort();
+    signal?.addEventListener('abort', abort, { once: true });
+  });
+
+const timeoutSignal: Replacement = (globals, delayMs: unknown) => {
+  const controller = new AbortController();
+  const reason = new DOMException('The operation was aborted due to timeout', 'TimeoutError');
+  new VirtualTimeout(globals, () => controller.abort(reason), delayMs, false);
+  return controller.signal;
+};
+
+const randomUuid: Replacement = ({ random }) =>
+  Buffer.from(random.bytes(16))
+    .toString('hex')
+    .replace(/^(.{8})(.{4}).(.{3}).(.{3})/, '$1-$2-4$3-8$4-');
+
+const randomValues: Replacement = ({ random }, array: Uint8Array) => {
+  new Uint8Array(array.buffer, array.byteOffset).set(random.bytes(array.byteLength));
+  return array;
+};
+
+const randomInt: Replacement = ({ random }, first: number, second?: number) => {
+  const [min, max] = second === undefined ? [0, first] : [first, second];
+  return min + Math.floor(random.next() * (max - min));
+};
+
+const randomBytes: Replacement = ({ random }, size: number, done?: Callback) => {
+  const bytes = Buffer.from(random.bytes(size));
+  return done ? queueMicrotask(() => done(null, bytes)) : bytes;
+};
+
+const REPLACEMENTS: readonly (readonly [owner: object, name: string, Replacement])[] = [
+  ...[globalThis, timers].flatMap((owner) => [
+    [owner, 'setTimeout', timer(false)] as const,
+    [owner, 'setInterval', timer(true)] as const,
+  ]),
+  [timerPromises, 'setTimeout', sleep],
+  [AbortSignal, 'timeout', timeoutSignal],
+  [Date, 'now', ({ wallMs }) => Math.floor(wallMs())],
+  [performance, 'now', ({ elapsedMs }) => elapsedMs()],
+  [Math, 'random', ({ random }) => random.next()],
+  [crypto, 'randomUUID', randomUuid],
+  [crypto, 'getRandomValues', randomValues],
+  [nodeCrypto, 'randomUUID', randomUuid],
+  [nodeCrypto, 'randomInt', randomInt],
+  [nodeCrypto, 'randomBytes', randomBytes],
+  [globalThis, 'fetch', async ({ fetch }, input, init) => fetch(new Request(input, init))],
+  [Socket.prototype, 'connect', ({ refuse }) => refuse('opened a network connection')],
+  [ChildProcess.prototype, 'spawn', ({ refuse }) => refuse('started a process')],
+];
+
+/** Replaces the globals until the returned object is disposed of. */
+export function installVirtualGlobals(): Disposable {
+  const undo = new DisposableStack();
+  undo.defer(syncBuiltinESMExports);
+  const replace = (owner: object, name: string, handler: ProxyHandler<Callback>): void => {
+    const real = Reflect.get(owner, name);
+    Reflect.set(owner, name, new Proxy(real, handler));
+    undo.defer(() => void Reflect.set(owner, name, real));
+  };
+  for (const [owner, name, replacement] of REPLACEMENTS)
+    replace(owner, name, {
+      apply: (real, self, args) => {
+        const globals = current.getStore();
+        return globals ? replacement(globals, ...args) : Reflect.apply(real, self, args);
+      },
+    });
+  for (const owner of [globalThis, timers])
+    for (const name of ['clearTimeout', 'clearInterval'])
+      replace(owner, name, {
+        apply: (real, _, [given]) =>
+          given instanceof VirtualTimeout ? given.close() : real(given),
+      });
+  replace(globalThis, 'Date', {
+    construct: (real, args, target) =>
+      Reflect.construct(real, args.length === 0 ? [Date.now()] : args, target),
+  });
+  syncBuiltinESMExports();
+  return undo;
+}

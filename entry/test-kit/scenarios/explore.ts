@@ -1,0 +1,180 @@
+/** Runs a scenario over many seeds, shrinks the first violation of each invariant, and reports what no seed has reached. */
+
+import {
+  installSynchronousBrotli,
+  installVirtualGlobals,
+  seededRandom,
+} from '../../../chaos/environment/index.ts';
+import {
+  describeEvent,
+  type FaultPlan,
+  forEachSeed,
+  minimize,
+  nodesOf,
+} from '../../../chaos/index.ts';
+import { limitConcurrency, valueIn } from '../../../contracts/index.ts';
+import { ignoreGuestRejections } from '../workflows/vm-sandbox.ts';
+import { BUILT_IN, type Violation } from './execution.ts';
+import { faultsWithoutEffect } from './hits.ts';
+import { DEFAULT_CLIENTS, DEFAULT_FOR_MS, planOf } from './plan.ts';
+import type { ScenarioFailure, ScenarioReport } from './report.ts';
+import { faultPhaseMs } from './scenario.ts';
+import type { PreparedScenario } from './simulation/prepared.ts';
+import {
+  type SeedOptions,
+  type SeedOutcome,
+  type SimulationSettings,
+  simulateSeed,
+} from './simulation/simulate-seed.ts';
+import type { Scenario } from './types.ts';
+
+/** What a test or a command line changes about a scenario. */
+export interface Overrides {
+  readonly plan?: FaultPlan | undefined;
+  readonly nodes?: number | undefined;
+  readonly threads?: number | undefined;
+  readonly forMs?: number | undefined;
+  readonly clients?: number | undefined;
+}
+
+export interface ExploreOptions extends Overrides {
+  readonly first: number;
+  readonly last: number;
+  readonly only?: readonly string[] | undefined;
+  /** Runs each seed twice, and checks that both executions are identical. */
+  readonly isTwice?: boolean;
+  /** Stops after the first failing seed. */
+  readonly isToFirst?: boolean;
+  readonly jobs?: number;
+  /** Runs one seed. Default: on this thread. */
+  readonly run?: (options: SeedOptions) => Promise<SeedOutcome>;
+  readonly onSeed?: (seeds: number, failed: readonly number[]) => void;
+  readonly onShrink?: (seed: number, parts: number) => void;
+}
+
+/** Shrinking ends after this many executions. */
+const SHRINK_RUNS_MAX = 400;
+const SHRUNK_MAX = 5;
+
+/** @throws SkeinException with FAULT_PLAN_INVALID. */
+export function settingsOf(scenario: Scenario, given: Overrides, seed: number): SimulationSettings {
+  const plan = given.plan ?? valueIn(planOf(scenario.faults));
+  const drawn = plan.world?.nodes && nodesOf(plan, seededRandom(seed).fork('nodes'));
+  return {
+    plan,
+    nodes: given.nodes ?? drawn ?? scenario.nodes ?? 1,
+    threads: given.threads ?? plan.world?.threads ?? 1,
+    forMs:
+      given.forMs ?? (scenario.for === undefined ? DEFAULT_FOR_MS : faultPhaseMs(scenario.for)),
+    clients: given.clients ?? scenario.clients ?? DEFAULT_CLIENTS,
+  };
+}
+
+/** A simulation replaces globals and records coverage, so a thread runs one at a time. */
+const oneAtATime = limitConcurrency(1);
+
+/** Runs one seed on this thread. Rejects as `simulateSeed` does. */
+export const runSeed = (prepared: PreparedScenario, options: SeedOptions): Promise<SeedOutcome> =>
+  oneAtATime(async () => {
+    using _globals = installVirtualGlobals();
+    using _brotli = installSynchronousBrotli();
+    using _rejections = ignoreGuestRejections();
+    return await simulateSeed(prepared, options);
+  });
+
+/** Rejects as `simulateSeed` does. */
+export async function explore(
+  prepared: PreparedScenario,
+  options: ExploreOptions,
+): Promise<ScenarioReport> {
+  const { first, only, isTwice, onSeed, run = (each) => runSeed(prepared, each) } = options;
+  const optionsOf = (seed: number): SeedOptions => ({
+    ...settingsOf(prepared.scenario, options, seed),
+    seed,
+    only,
+  });
+  const failed = new Map<number, Violation>();
+  const [hits, reached, skipped] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  let [seeds, virtualMs] = [0, 0];
+  await forEachSeed(options, async (seed) => {
+    const outcome = await run(optionsOf(seed));
+    const differs = isTwice && (await run(optionsOf(seed))).hash !== outcome.hash;
+    const violation = outcome.violations[0] ?? (differs ? UNREPEATABLE : undefined);
+    if (violation) failed.set(seed, violation);
+    for (const hit of outcome.hits) hits.add(hit);
+    for (const at of outcome.reached) reached.add(at);
+    for (const name of outcome.skipped) skipped.add(name);
+    virtualMs += outcome.virtualMs;
+    onSeed?.(++seeds, [...failed.keys()]);
+    return violation === undefined;
+  });
+  const inOrder = [...failed].sort(([a], [b]) => a - b);
+  const firsts = Map.groupBy(inOrder, ([, { invariant }]) => invariant).values();
+  const failures: ScenarioFailure[] = [];
+  for (const [[seed, violation] = [first, UNREPEATABLE]] of firsts.take(SHRUNK_MAX))
+    failures.push(await shrink(optionsOf(seed), violation, { ...options, run }));
+  const noEffect = only || failed.size > 0 ? [] : faultsWithoutEffect(optionsOf(first).plan, hits);
+  const sites = [...prepared.code.sites.values()];
+  return {
+    isPassed: failed.size === 0 && noEffect.length === 0,
+    seeds,
+    failedSeeds: inOrder.map(([seed]) => seed),
+    failures,
+    noEffect,
+    sites: sites.length,
+    unreached: sites
+      .filter(({ at }) => !reached.has(at))
+      .map(({ at, what }) => ({ at, what }))
+      .sort((a, b) => a.at.localeCompare(b.at, 'en', { numeric: true })),
+    skipped: [...skipped],
+    virtualMs,
+  };
+}
+
+const UNREPEATABLE: Violation = {
+  invariant: BUILT_IN.isRepeatable,
+  what: 'a second execution of the seed differs; create all state in setUp, and use no real I/O',
+};
+
+/** Removes faults, and then clients, for as long as the same invariant is violated. */
+export async function shrink(
+  options: SeedOptions,
+  violation: Violation,
+  { run, onShrink }: Required<Pick<ExploreOptions, 'run'>> & Pick<ExploreOptions, 'onShrink'>,
+): Promise<ScenarioFailure> {
+  const violationIn = ({ violations }: SeedOutcome): Violation | undefined =>
+    violations.find(({ invariant }) => invariant === violation.invariant);
+  const whole = await run(options);
+  let { parts } = whole;
+  let runs = 0;
+  const reduce = async (letter: string): Promise<void> => {
+    const [some, others] = [true, false].map((is) =>
+      parts.filter((part) => part.startsWith(letter) === is),
+    ) as [string[], string[]];
+    await minimize(some, async (candidate) => {
+      const only = letter === 'f' ? [...candidate, ...others] : [...others, ...candidate];
+      if (++runs > SHRINK_RUNS_MAX || !violationIn(await run({ ...options, only }))) return false;
+      parts = only;
+      onShrink?.(options.seed, parts.length);
+      return true;
+    });
+  };
+  // Removing a client changes the timing, after which further faults may be needless.
+  for (let before = Infinity; violationIn(whole) && parts.length < before;) {
+    before = parts.length;
+    await reduce('f');
+    await reduce('c');
+  }
+  const smallest = await run({ ...options, only: parts, timeline: 'application' });
+  const { invariant, what } = violationIn(smallest) ?? violation;
+  const isRepeated = violationIn(smallest) !== undefined || violation === UNREPEATABLE;
+  return {
+    seed: options.seed,
+    invariant,
+    what: isRepeated ? what : `${what} (${UNREPEATABLE.what})`,
+    only: parts,
+    faults: smallest.schedule.map(describeEvent),
+    shrunkFrom: { faults: whole.schedule.length, clients: options.clients },
+    timeline: smallest.timeline,
+  };
+}

@@ -1,0 +1,142 @@
+/** Gives the scenario's code its `app`, which writes to the timeline and applies the faults of messages. */
+
+import type { MessageFault } from '../../../chaos/index.ts';
+import { type FaultScope, isInScope, sleep } from '../../../contracts/index.ts';
+import type { RunHandle } from '../../app.ts';
+import { requireArgument } from '../expectation.ts';
+import type { Installation, Stage } from './stage.ts';
+import { shown, type Timeline } from './timeline.ts';
+import type { ScenarioApp } from './types.ts';
+
+export interface ObservedAppParts {
+  readonly stage: Pick<Stage, 'timers' | 'random' | 'enter'>;
+  readonly timeline: Timeline;
+  readonly tenants: readonly string[];
+  /** Returns the client of the release that the tenant has now. */
+  readonly appOf: (tenant: string) => Installation['app'];
+  readonly faults: ReadonlySet<MessageFault>;
+  readonly onHit: (fault: MessageFault, subject: string) => void;
+  /** Makes the scenario wait for work that no client awaits. */
+  readonly track: (work: Promise<unknown>) => void;
+}
+
+/** A sender that has missed its acknowledgement repeats within this time. */
+const REPEAT_MS_MAX = 2_000;
+
+export class ObservedApps {
+  /** The number of requests that have succeeded. */
+  requests = 0;
+  readonly #parts: ObservedAppParts;
+  /** The workflow of each run that a client has started, by tenant and ID. */
+  readonly #workflows = new Map<string, string>();
+
+  constructor(parts: ObservedAppParts) {
+    this.#parts = parts;
+  }
+
+  /** `who` names the caller in the timeline. */
+  of(who: string, tenant: string): ScenarioApp {
+    const { tenants, appOf } = this.#parts;
+    const app = (): Installation['app'] => appOf(tenant);
+    const schedules = (): ScenarioApp['schedules'] => app().schedules;
+    return {
+      start: async (name, ...args) => {
+        const [input, options] = args;
+        const what = ['start', name, options?.id, shown(input)].filter(Boolean).join(' ');
+        const { id } = await this.#observe(who, what, () => app().start(name, ...args));
+        this.#workflows.set(`${tenant} ${id}`, name);
+        return this.#run(who, tenant, id) as never;
+      },
+      run: (id) => this.#run(who, tenant, id) as never,
+      actor: (kind, key) => {
+        const actor = app().actor(kind, key);
+        const send = (method: string, args: readonly unknown[]): Promise<unknown> =>
+          this.#send(who, { tenant, actorKind: kind }, `call ${kind}/${key}.${method}`, () =>
+            Reflect.apply(Reflect.get(app().actor(kind, key).call, method), undefined, args),
+          );
+        const call = new Proxy(actor.call, {
+          get: (target, method) =>
+            Reflect.get(target, method) && ((...args: unknown[]) => send(String(method), args)),
+        });
+        return { ...actor, call } as never;
+      },
+      publish: (name, payload, options) =>
+        this.#send(who, { tenant }, `publish ${name} ${shown(payload)}`, () =>
+          app().publish(name, payload, options),
+        ),
+      schedules: {
+        set: (id, options) =>
+          this.#observe(who, `set the schedule ${id}`, () => schedules().set(id, options)),
+        get: (id) => schedules().get(id),
+        delete: (id) =>
+          this.#observe(who, `delete the schedule ${id}`, () => schedules().delete(id)),
+      },
+      tenant: (name) => {
+        requireArgument(tenants.includes(name), 'tenant', {
+          found: name,
+          expected: `one of the scenario's tenants: ${tenants.join(', ')}`,
+        });
+        return this.of(who, name);
+      },
+    };
+  }
+
+  #run(who: string, tenant: string, id: string): RunHandle {
+    const run = (): RunHandle => this.#parts.appOf(tenant).run(id);
+    const work = (): FaultScope => ({ tenant, workflow: this.#workflows.get(`${tenant} ${id}`) });
+    return {
+      ...run(),
+      result: (options) => run().result(options),
+      status: () => run().status(),
+      query: (name, input) => run().query(name, input),
+      signal: (name, value, options) =>
+        this.#send(who, work(), `signal ${name} to ${id} ${shown(value)}`, () =>
+          run().signal(name, value, options),
+        ),
+      update: (name, value, options) =>
+        this.#observe(who, `update ${name} of ${id} ${shown(value)}`, () =>
+          run().update(name, value, options),
+        ),
+      cancel: () => this.#observe(who, `cancel ${id}`, () => run().cancel()),
+      retry: (options) => this.#observe(who, `retry ${id}`, () => run().retry(options)),
+    };
+  }
+
+  /** A repeat is the same call of the client, so it counts twice unless the scenario gives it a key or an ID. */
+  async #send<T>(who: string, work: FaultScope, what: string, send: () => Promise<T>): Promise<T> {
+    const { stage, track } = this.#parts;
+    const late = this.#hit('late-messages', work, what);
+    if (late) await sleep(stage.timers, late.delayMs ?? 0);
+    if (this.#hit('duplicate-messages', work, what)) {
+      const repeat = (): Promise<T> => this.#observe(who, `${what.trimEnd()} (again)`, send);
+      const due = sleep(stage.timers, stage.random.next() * REPEAT_MS_MAX);
+      track(due.then(() => stage.enter('repeated message', repeat)).catch(() => undefined));
+    }
+    return this.#observe(who, what, send);
+  }
+
+  #hit(name: MessageFault['fault'], work: FaultScope, what: string): MessageFault | undefined {
+    const { faults, stage, onHit } = this.#parts;
+    const found = faults
+      .values()
+      .find(
+        ({ fault, scope, share = 1 }) =>
+          fault === name && isInScope(scope, work) && stage.random.next() < share,
+      );
+    if (found) onHit(found, what.trimEnd());
+    return found;
+  }
+
+  async #observe<T>(who: string, what: string, request: () => Promise<T>): Promise<T> {
+    const { timeline } = this.#parts;
+    timeline.add(who, what.trimEnd());
+    try {
+      const answer = await request();
+      this.requests++;
+      return answer;
+    } catch (thrown) {
+      timeline.add(who, `${what.trimEnd()} is refused: ${shown(thrown)}`);
+      throw thrown;
+    }
+  }
+}

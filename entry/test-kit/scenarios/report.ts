@@ -1,0 +1,56 @@
+/** The result of simulating a scenario over some seeds, and its text. */
+import { counted } from '../../../contracts/index.ts';
+
+/** A violation, shrunk to the faults and clients that it needs. */
+export interface ScenarioFailure {
+  readonly seed: number;
+  readonly invariant: string;
+  /** Why the invariant does not hold. */
+  readonly what: string;
+  /** The remaining faults and clients, as the option `only` takes them. */
+  readonly only: readonly string[];
+  /** Describes the remaining faults. */
+  readonly faults: readonly string[];
+  readonly shrunkFrom: { readonly faults: number; readonly clients: number };
+  /** What the clients, tools, actors and faults did, one event per line. */
+  readonly timeline: readonly string[];
+}
+
+/** The result of `testScenario` and of `skein sim --scenario`. */
+export interface ScenarioReport {
+  readonly isPassed: boolean;
+  /** The number of seeds that were simulated. */
+  readonly seeds: number;
+  readonly failedSeeds: readonly number[];
+  /** The first violation of each invariant, up to five. */
+  readonly failures: readonly ScenarioFailure[];
+  /** Names the faults that hit nothing in any seed, because of which the scenario has not passed. */
+  readonly noEffect: readonly string[];
+  /** The number of calls, signals and `catch` blocks in the workflows and actors. */
+  readonly sites: number;
+  /** Those that no seed has reached. */
+  readonly unreached: readonly { readonly at: string; readonly what: string }[];
+  /** The probes, which only a live experiment evaluates. */
+  readonly skipped: readonly string[];
+  /** The virtual time of all seeds. */
+  readonly virtualMs: number;
+}
+
+const TIMELINE_LINES_MAX = 60;
+
+/** Describes a failure. The first line names the invariant. */
+export function describeFailure(failure: ScenarioFailure): readonly string[] {
+  const { seed, invariant, what, only, faults, shrunkFrom, timeline } = failure;
+  const sizeOf = (faults: number, clients: number): string =>
+    `${counted(faults, 'fault')} and ${counted(clients, 'client')}`;
+  const omitted = timeline.length - TIMELINE_LINES_MAX;
+  const details = [
+    ...what.split('\n'),
+    `Shrunk from ${sizeOf(shrunkFrom.faults, shrunkFrom.clients)} to ${sizeOf(faults.length, only.length - faults.length)}:`,
+    '',
+    ...(omitted > 0 ? [`… ${counted(omitted, 'earlier event')}`] : []),
+    ...timeline.slice(-TIMELINE_LINES_MAX),
+    '',
+  ];
+  return [`seed ${seed} violates "${invariant}"`, ...details.map((line) => line && `  ${line}`)];
+}

@@ -1,0 +1,67 @@
+/** Advances the virtual time of a scenario, and skips the periods in which the application only waits. */
+import type { Fleet, NodeProcess } from '../../../../chaos/index.ts';
+import type { OwnCode } from './own-code.ts';
+
+const STEP_MS = 100;
+/** The application is idle once it has done nothing for this long. */
+const QUIET_MS = 3_000;
+/** A shorter wait is simulated in full. */
+const SKIP_MS_MIN = 60_000;
+/** The failover after a fault needs time that a skip would not give it. */
+const RECOVERY_MS = 45_000;
+/** This exceeds the longest delay between two attempts of work that waits. */
+const STALLED_MS = 720_000;
+/** Schedules and periodic reminders would keep a stuck scenario busy for ever. */
+const SIMULATED_MS_MAX = 12 * 3_600_000;
+const ELAPSED_MS_MAX = 1_000 * 86_400_000;
+
+export class Driver {
+  readonly #own: OwnCode;
+  readonly #fleet: Fleet<NodeProcess>;
+  /** The monotonic time before which nothing is skipped. */
+  #calmAtMs = 0;
+
+  constructor(own: OwnCode, fleet: Fleet<NodeProcess>) {
+    this.#own = own;
+    this.#fleet = fleet;
+  }
+
+  /** Notes a fault that lasts `forMs`, and from which the cluster then has to recover. */
+  disturbs(forMs: number): void {
+    const calmAtMs = this.#own.time.clock.monotonicMs() + forMs + RECOVERY_MS;
+    this.#calmAtMs = Math.max(this.#calmAtMs, calmAtMs);
+  }
+
+  /** Lets time pass until the work settles, or until it cannot be expected to. */
+  async until<T>(work: Promise<T>): Promise<T | 'stalled'> {
+    const { time } = this.#own;
+    const [fromMs, fromElapsedMs] = [time.clock.monotonicMs(), time.elapsedMs()];
+    let isSettled = false;
+    const note = (): void => {
+      isSettled = true;
+    };
+    work.then(note, note);
+    this.#own.noteActivity();
+    while (!isSettled) {
+      await time.advance(STEP_MS);
+      const nowMs = time.clock.monotonicMs();
+      const quietMs = nowMs - Math.max(this.#own.activeAtMs, this.#calmAtMs);
+      if (quietMs < QUIET_MS) continue;
+      const isLate =
+        nowMs - fromMs > SIMULATED_MS_MAX || time.elapsedMs() - fromElapsedMs > ELAPSED_MS_MAX;
+      if (isLate || (quietMs > STALLED_MS && !Number.isFinite(time.untilDueMs()))) return 'stalled';
+      this.#skipIfIdle();
+    }
+    return work;
+  }
+
+  #skipIfIdle(): void {
+    const { time } = this.#own;
+    const idleMs = time.untilDueMs();
+    if (idleMs < SKIP_MS_MIN || !Number.isFinite(idleMs)) return;
+    const nodes = [...this.#fleet.nodes.values()];
+    if (!nodes.every(({ isAlive, node }) => isAlive && node?.facts().activeRuns === 0)) return;
+    time.skip(idleMs - STEP_MS);
+    this.#own.noteActivity();
+  }
+}

@@ -1,0 +1,79 @@
+/** Calls the scenario's own code in a simulation, and holds virtual time while that code waits for the real event loop. */
+import { type Globals, SkippingTime, withGlobals } from '../../../../chaos/environment/index.ts';
+import type { Random } from '../../../../contracts/index.ts';
+import { realTimers } from '../../../../host/index.ts';
+import type { ScenarioCode } from '../types.ts';
+
+/** Requests to the file system, which end by themselves. A watcher or a server does not. */
+const FILE_REQUEST = /^(FSReq|CloseReq)/;
+
+export class OwnCode {
+  readonly time = new SkippingTime(() => this.#hold());
+  /** The monotonic time at which the application last did anything. */
+  activeAtMs = 0;
+  /** Answers requests. It is set once `setUp` has returned. */
+  fetch: ScenarioCode['fetch'];
+  readonly #random: Random;
+  readonly #onRefused: (what: string) => void;
+  #hasRun = false;
+
+  constructor(random: Random, onRefused: (what: string) => void) {
+    this.#random = random;
+    this.#onRefused = onRefused;
+  }
+
+  /** Calls `code` with virtual globals, whose randomness depends only on the seed and `name`. */
+  async enter<T>(name: string, code: () => T | Promise<T>): Promise<T> {
+    this.resumes();
+    return withGlobals(this.#globalsOf(name), code);
+  }
+
+  /** Notes that the scenario's code is about to continue. */
+  readonly resumes = (): void => {
+    this.#hasRun = true;
+    this.noteActivity();
+  };
+
+  readonly noteActivity = (): void => {
+    this.activeAtMs = this.time.clock.monotonicMs();
+  };
+
+  /** Passes a request to the scenario's `fetch`. */
+  readonly answer = async (request: Request): Promise<Response> =>
+    this.fetch?.(request) ??
+    this.#refuse(`requested ${request.url}`, 'return a `fetch` from setUp');
+
+  readonly #refuse = (what: string, advice = 'use a fake instead'): never => {
+    const message = `the application ${what}, which a simulation cannot repeat; ${advice}`;
+    this.#onRefused(message);
+    throw new Error(message);
+  };
+
+  #globalsOf(name: string): Globals {
+    const { time } = this;
+    return {
+      wallMs: time.clock.wallMs,
+      elapsedMs: () => time.elapsedMs(),
+      after: (delayMs, fire) =>
+        time.afterElapsed(delayMs, () => {
+          this.resumes();
+          fire();
+        }),
+      random: this.#random.fork(name),
+      fetch: this.answer,
+      refuse: this.#refuse,
+    };
+  }
+
+  #hold(): Promise<void> | undefined {
+    if (!this.#hasRun) return undefined;
+    this.#hasRun = false;
+    return finishRealWork();
+  }
+}
+
+/** Streams, imports and file reads continue only in a turn of the real event loop. */
+export async function finishRealWork(): Promise<void> {
+  do await new Promise<void>(realTimers.immediate);
+  while (process.getActiveResourcesInfo().some((kind) => FILE_REQUEST.test(kind)));
+}

@@ -1,0 +1,281 @@
+/** Simulates one seed of a scenario. The same options give the same execution. */
+import { seededRandom } from '../../../../chaos/environment/index.ts';
+import {
+  FAULTS,
+  type FaultEvent,
+  type FaultPlan,
+  type Fleet,
+  type NodeProcess,
+  runSchedule,
+  threadNames,
+} from '../../../../chaos/index.ts';
+import {
+  type Activation,
+  type FaultScope,
+  type Log,
+  type NodeId,
+  type Random,
+  sleep,
+  type TurnInput,
+  valueIn,
+} from '../../../../contracts/index.ts';
+import type { Ending, RunFrame } from '../../../../sandbox/index.ts';
+import { BUILT_IN, Execution, type Violation } from '../execution.ts';
+import { hitName } from '../hits.ts';
+import { checkScopes, scenarioSchedule, tenantsOf } from '../plan.ts';
+import { definedNames } from '../releases.ts';
+import { checkCode } from '../scenario.ts';
+import { shown, Timeline } from '../timeline.ts';
+import { scenarioFleet } from './cluster.ts';
+import { Driver } from './driver.ts';
+import { finishRealWork, OwnCode } from './own-code.ts';
+import type { PreparedScenario } from './prepared.ts';
+import { SimulatedStage } from './simulated-stage.ts';
+
+/** The settings that all seeds of a sweep share. */
+export interface SimulationSettings {
+  readonly plan: FaultPlan;
+  readonly nodes: number;
+  readonly threads: number;
+  readonly forMs: number;
+  readonly clients: number;
+}
+
+export interface SeedOptions extends SimulationSettings {
+  readonly seed: number;
+  /** Leaves out all faults and clients but these, such as `f2` and `c7`. */
+  readonly only?: readonly string[] | undefined;
+  /** With `nodes`, the timeline also has the log lines of the nodes. By default there is none. */
+  readonly timeline?: 'application' | 'nodes' | undefined;
+}
+
+/** What a seed has shown, as plain data that can cross threads. */
+export interface SeedOutcome {
+  readonly seed: number;
+  readonly violations: readonly Violation[];
+  /** The faults and clients that took part, as `only` names them. */
+  readonly parts: readonly string[];
+  readonly schedule: readonly FaultEvent[];
+  /** The faults that had an effect, by `hitName`. */
+  readonly hits: readonly string[];
+  /** The places in the application's code that were reached. */
+  readonly reached: readonly string[];
+  /** The probes that only a live experiment can evaluate. */
+  readonly skipped: readonly string[];
+  readonly virtualMs: number;
+  /** Differs between two executions if anything in their timelines does. */
+  readonly hash: string;
+  readonly timeline: readonly string[];
+}
+
+/** @throws SkeinException or SkeinHttpError if the scenario is invalid, and whatever `setUp` or `before` throws. */
+export async function simulateSeed(
+  prepared: PreparedScenario,
+  options: SeedOptions,
+): Promise<SeedOutcome> {
+  try {
+    return await new SeedSimulation(prepared, options).run();
+  } finally {
+    // The garbage of a seed is released only in a turn of the real event loop.
+    await finishRealWork();
+  }
+}
+
+class SeedSimulation {
+  readonly #prepared: PreparedScenario;
+  readonly #options: SeedOptions;
+  readonly #random: Random;
+  readonly #own: OwnCode;
+  readonly #nodeIds: readonly NodeId[];
+  readonly #fleet: Fleet<NodeProcess>;
+  readonly #stage: SimulatedStage;
+  readonly #driver: Driver;
+  readonly #timeline: Timeline;
+  readonly #hits = new Set<string>();
+  readonly #signals = new Set<string>();
+  #execution: Execution | undefined;
+  #schedule: readonly FaultEvent[] = [];
+  #parts: readonly string[] = [];
+  /** The wall-clock time at which the load and the faults start. */
+  #zeroMs: number | undefined;
+
+  constructor(prepared: PreparedScenario, options: SeedOptions) {
+    this.#prepared = prepared;
+    this.#options = options;
+    this.#random = seededRandom(options.seed);
+    this.#own = new OwnCode(this.#random.fork('own'), (what) =>
+      this.#execution?.violate(BUILT_IN.isRepeatable, what),
+    );
+    const { clock } = this.#own.time;
+    this.#timeline = new Timeline(() => clock.wallMs() - (this.#zeroMs ?? clock.wallMs()));
+    this.#nodeIds = Array.from({ length: options.nodes }, (_, at) => `n-${at + 1}` as NodeId);
+    this.#fleet = scenarioFleet({
+      own: this.#own,
+      random: this.#random,
+      nodeIds: this.#nodeIds,
+      threads: options.threads,
+      code: prepared.code,
+      builtIns: prepared.builtIns,
+      log: (node) => this.#logOf(node),
+      onRun: (frame, source) => this.#onRun(frame, source),
+      onActivation: (activation) => this.#onActivation(activation),
+      onServiceHit: (what) => this.#onServiceHit(what),
+      onReady: (node) => this.#onReady(node),
+    });
+    this.#stage = new SimulatedStage(prepared, this.#fleet, this.#own, this.#random);
+    this.#driver = new Driver(this.#own, this.#fleet);
+  }
+
+  async run(): Promise<SeedOutcome> {
+    const { code } = this.#prepared;
+    const { seed, timeline: wanted } = this.#options;
+    code.reached = new Set();
+    try {
+      if ((await this.#driver.until(this.#play())) === 'stalled') this.#reportStall();
+      const virtualMs = this.#own.time.elapsedMs();
+      const hash = this.#timeline.digest();
+      const reached = [...code.reached].filter((at) => {
+        const { signal } = code.sites.get(at) ?? {};
+        return signal === undefined || this.#signals.has(signal);
+      });
+      const { violations, skipped } = this.#execution as Execution;
+      return {
+        seed,
+        violations: [...violations],
+        parts: this.#parts,
+        schedule: this.#schedule,
+        hits: [...this.#hits],
+        reached,
+        skipped,
+        virtualMs,
+        hash,
+        timeline: wanted ? await this.#lines() : [],
+      };
+    } finally {
+      for (const node of this.#fleet.living()) node.crash();
+    }
+  }
+
+  async #play(): Promise<void> {
+    const { scenario, releases } = this.#prepared;
+    const { plan, seed, threads, forMs, clients, only } = this.#options;
+    const { timers, clock } = this.#own.time;
+    const code = checkCode(await this.#own.enter('setUp', () => scenario.setUp()));
+    this.#own.fetch = code.fetch;
+    const names = {
+      ...definedNames(releases),
+      tool: Object.keys(code.tools ?? {}),
+      tenant: tenantsOf(scenario),
+    };
+    valueIn(checkScopes(plan, names));
+    const layout = { nodeIds: this.#nodeIds, threads: threadNames(threads), forMs };
+    const drawn = scenarioSchedule(plan, layout, seed, names);
+    const [faultNumbers, clientNumbers] = [kept('f', drawn.length, only), kept('c', clients, only)];
+    this.#schedule = faultNumbers.map((number) => drawn[number - 1] as FaultEvent);
+    this.#parts = [...faultNumbers.map((n) => `f${n}`), ...clientNumbers.map((n) => `c${n}`)];
+    const onHit = (fault: string, scope: FaultScope): void => this.#onHit(fault, scope);
+    const parts = { scenario, code, stage: this.#stage, timeline: this.#timeline, onHit };
+    const execution = new Execution(parts, clients);
+    this.#execution = execution;
+    for (const id of this.#nodeIds) this.#fleet.start(id);
+    await execution.prepare();
+    this.#zeroMs = clock.wallMs();
+    execution.startClients(clientNumbers, forMs / 2);
+    const environment = { ...this.#fleet.environment(), scenario: execution };
+    const faults = runSchedule(
+      this.#schedule,
+      environment,
+      (what) =>
+        this.#timeline.add(
+          'fault',
+          what.replace(/ at \d+ ms| of cluster|(?<=: )cluster(, )?/g, ''),
+        ),
+      (event) => this.#onInject(event),
+    );
+    const lastMs = Math.max(0, ...this.#schedule.map((event) => event.atMs + event.forMs));
+    await sleep(timers, Math.min(forMs, lastMs + 1));
+    faults.heal();
+    this.#fleet.network.heal();
+    await execution.finish();
+  }
+
+  /** A fault of the cluster itself has its effect at once. */
+  #onInject({ fault, scope, forMs }: FaultEvent): true {
+    const { scopes } = FAULTS[fault] ?? {};
+    if (!scopes && !fault.endsWith('-services')) this.#onHit(fault, scope);
+    if (!scopes || fault.endsWith('-replica') || fault === 'hanging-calls')
+      this.#driver.disturbs(forMs);
+    return true;
+  }
+
+  #onHit(fault: string, scope: FaultScope | undefined): void {
+    this.#hits.add(hitName(fault, scope));
+  }
+
+  #onReady({ node }: NodeProcess): void {
+    node?.faults.application?.onHit(({ id, fault, subject, runId }) => {
+      this.#timeline.add(runId ?? 'fault', `${fault} hits ${subject}`);
+      this.#onHit(fault, this.#fleet.injected[id]?.scope);
+    });
+  }
+
+  #onServiceHit(what: string): void {
+    const nowMs = this.#own.time.clock.wallMs() - (this.#zeroMs ?? 0);
+    this.#timeline.add('fault', what);
+    for (const { fault, scope, atMs } of this.#schedule)
+      if (fault.endsWith('-services') && atMs <= nowMs) this.#onHit(fault, scope);
+  }
+
+  #onActivation({ inputs }: Omit<Activation, 'instance'>): void {
+    this.#own.noteActivity();
+    for (const [, json] of inputs)
+      if (json.startsWith('{"kind":"signal"')) this.#signals.add(JSON.parse(json).name);
+  }
+
+  #onRun({ input }: RunFrame, source: string): (ending: Ending) => void {
+    this.#own.noteActivity();
+    const kind = this.#prepared.actorKinds.get(source);
+    const { key, cause } = (kind === undefined ? {} : input) as Partial<TurnInput>;
+    if (cause?.kind !== 'message' && cause?.kind !== 'reminder') return () => undefined;
+    const name = cause.kind === 'message' ? cause.type : `reminder ${cause.name}`;
+    const ended = this.#timeline.begin(
+      `${kind}/${key}`,
+      `${name}(${shown(cause.payload ?? undefined)})`,
+    );
+    return (ending) => ended(outcomeOfTurn(ending));
+  }
+
+  #logOf(node: NodeId): Log {
+    const isShown = this.#options.timeline === 'nodes';
+    const write: Log['info'] = (message, fields) =>
+      void (isShown && this.#timeline.aside(node, `${message} ${JSON.stringify(fields ?? {})}`));
+    return { debug: () => undefined, info: write, warn: write, error: write };
+  }
+
+  #reportStall(): void {
+    if (!this.#execution || this.#zeroMs === undefined)
+      throw new Error('setUp or before did not finish, although nothing was left to wait for');
+    const waiting = [...this.#execution.waiting].slice(0, 5).join(', ') || 'a deploy';
+    this.#execution.violate(BUILT_IN.finishes, `${waiting} did not finish`);
+  }
+
+  async #lines(): Promise<readonly string[]> {
+    const listing = this.#stage.timelineRuns(this.#zeroMs ?? 0).catch(() => []);
+    const runs = await this.#driver.until(listing);
+    return this.#timeline.lines(runs === 'stalled' ? [] : runs);
+  }
+}
+
+/** Returns the numbers from 1 to `count` that `only` keeps. */
+const kept = (letter: string, count: number, only: SeedOptions['only']): readonly number[] =>
+  Array.from({ length: count }, (_, at) => at + 1).filter(
+    (number) => only?.includes(`${letter}${number}`) ?? true,
+  );
+
+function outcomeOfTurn(ending: Ending): string {
+  if (ending.kind === 'threw') return `throws ${ending.name}: ${ending.message}`;
+  if (ending.kind !== 'value') return `fails: ${ending.kind}`;
+  const { reply, stopped } = ending.value as { reply?: unknown; stopped?: object };
+  if (stopped) return `stops: ${shown(stopped)}`;
+  return reply === null ? 'returns' : `returns ${shown(reply)}`;
+}
