@@ -45,13 +45,8 @@ export {
   SYSTEM_ACTOR_NAMES,
 } from './actors/system-actors.ts';
 export { type FailedTurns, type RecentTurn, turnsAfter } from './actors/turn-views.ts';
-export {
-  type ApplicationFault,
-  FAULT_SCOPE_FIELDS,
-  type FaultScope,
-  isInScope,
-  SCOPE_NAMES,
-} from './cluster/application-faults.ts';
+export type { ApplicationFault, FaultScope } from './cluster/application-faults.ts';
+export { isInScope, matchesScope, SCOPE_NAMES } from './cluster/fault-scope.ts';
 export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './cluster/faults.ts';
 export { findMember, suffixedName } from './cluster/member-name.ts';
 export { NATS_UPGRADE_ADVICE, NATS_VERSIONS } from './cluster/nats-versions.ts';

@@ -8,6 +8,7 @@ export {
   StorageReadSchema,
   TurnOutputSchema,
 } from './actors/durable-actor.ts';
+export { FAULT_SCOPE_FIELDS } from './cluster/application-faults.ts';
 export { ActiveFaultsSchema, KillFaultSchema } from './cluster/faults.ts';
 export { AgentProfileSchema } from './config/agent-profile.ts';
 export { EffectsFileSchema } from './config/effects-file.ts';

@@ -9,7 +9,6 @@ import { Value } from 'typebox/value';
 import {
   checker,
   closed,
-  FAULT_SCOPE_FIELDS,
   failure,
   isSystemActor,
   LIMITS,
@@ -19,7 +18,7 @@ import {
   SYSTEM_ACTOR_NAMES,
   success,
 } from '../../contracts/index.ts';
-import { readDocument } from '../../contracts/schemas.ts';
+import { FAULT_SCOPE_FIELDS, readDocument } from '../../contracts/schemas.ts';
 import { packageFile, readTextFile } from '../../host/index.ts';
 import { INVARIANTS } from '../checkers/checker.ts';
 import { type Fault, targetOf } from '../faults/fault.ts';

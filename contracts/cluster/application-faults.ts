@@ -15,12 +15,6 @@ export const FAULT_SCOPE_FIELDS = {
 export const FaultScopeSchema = Type.Object(FAULT_SCOPE_FIELDS, closed);
 /** The part of an application that a fault touches. An empty scope is the whole application. */
 export type FaultScope = Static<typeof FaultScopeSchema>;
-export const SCOPE_NAMES = Object.keys(FAULT_SCOPE_FIELDS) as readonly (keyof FaultScope)[];
-
-/** Returns whether a fault with this scope touches some work. Only a scope with `actorKind` touches an actor. */
-export const isInScope = (scope: FaultScope, work: FaultScope): boolean =>
-  scope.actorKind === work.actorKind &&
-  SCOPE_NAMES.every((name) => scope[name] === undefined || scope[name] === work[name]);
 
 export const ApplicationFaultSchema = Type.Object(
   {
