@@ -61,6 +61,8 @@ export interface ExecutionRequest {
    * key.
    */
   readonly task?: string;
+  /** The workflow or plan of the calling run, for the scopes of injected faults. */
+  readonly workflow?: string;
   /** The W3C Trace Context of the client that caused this work. */
   readonly callerTrace?: TraceHeaders | undefined;
   /** What the actors that the skill calls get as their caller's context. */

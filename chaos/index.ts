@@ -10,7 +10,7 @@ export { type LiveNode, plannedId } from './live/environment.ts';
 export {
   Experiment,
   liveSchedule,
-  type RunEnd,
+  scenarioOnly,
   simulatedOnly,
 } from './live/experiment.ts';
 export {
@@ -19,6 +19,7 @@ export {
   chartOf,
   describeRecovery,
   markdownOf,
+  operationsIn,
   PHASES,
   statsOf,
   successRateOf,
@@ -26,6 +27,8 @@ export {
   worstRuns,
 } from './live/report.ts';
 export type { ExperimentReport } from './live/results.ts';
+export type { RunEnd } from './live/run-load.ts';
+export type { LiveScenario, ScenarioFindings } from './live/scenario.ts';
 export {
   type FaultPlan,
   loadProfile,

@@ -46,6 +46,7 @@ export {
 } from './actors/system-actors.ts';
 export { type FailedTurns, type RecentTurn, turnsAfter } from './actors/turn-views.ts';
 export type { ApplicationFault, FaultScope } from './cluster/application-faults.ts';
+export { applicationHitName, DETAIL_PREFIX, serviceHitName } from './cluster/fault-hits.ts';
 export { isInScope, matchesScope, SCOPE_NAMES } from './cluster/fault-scope.ts';
 export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './cluster/faults.ts';
 export { findMember, suffixedName } from './cluster/member-name.ts';

@@ -240,6 +240,8 @@ export interface FaultPlanView {
   readonly title: string;
   /** True for a single fault. */
   readonly isSingle: boolean;
+  /** Only an experiment with a scenario can inject it. A node of an earlier release omits this. */
+  readonly needsScenario?: boolean;
 }
 
 /** A request for a chaos experiment. The seed and the targets are random unless they are given. */

@@ -4,6 +4,7 @@
  */
 import { lookup } from 'node:dns/promises';
 import type { IncomingMessage } from 'node:http';
+import type { FaultScope } from '../contracts/index.ts';
 import { keepNewest, type SkeinError } from '../contracts/index.ts';
 import { type BodyBuffer, BodyBuffers } from './body-buffers.ts';
 import { ConnectionPool } from './connection-pool.ts';
@@ -37,6 +38,8 @@ export interface HttpSend {
   readonly signal: AbortSignal;
   /** Requests of the same tenant share connections. By default a request has its own. */
   readonly tenant?: string;
+  /** The workflow, actor kind and tenant that send the request, for the scopes of injected faults. */
+  readonly sender?: FaultScope;
   /** Is asked with the size that the body has reached. If it resolves to false, the body is too large. */
   readonly mayReceive?: (bytes: number) => Promise<boolean>;
   /**

@@ -31,7 +31,7 @@ export {
   toxicsBetween,
 } from './faults/packets.ts';
 export { type PausedProcess, pauseProcess } from './faults/pause-process.ts';
-export { breakableServices } from './faults/services.ts';
+export { breakableServices, sendingAs } from './faults/services.ts';
 export { breakableLogs, breakableState } from './faults/state.ts';
 export { fileStamp } from './file-stamp.ts';
 export { findProgram } from './find-program.ts';

@@ -153,6 +153,10 @@ export {
   type RelayedRequest,
   RelaySchema,
   SELF_TIMED_MS_MAX,
+  type TurnCount,
+  type TurnCounts,
+  type TurnsRequest,
+  TurnsRequestSchema,
 } from './services/fault-requests.ts';
 export type { EventPoll, SubscriptionReport } from './services/gateway-support.ts';
 export type { RegistryReport } from './services/node-skills.ts';

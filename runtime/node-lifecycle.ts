@@ -198,6 +198,7 @@ export class NodeLifecycle {
     if (!virtual.ok) return virtual;
     parts.virtual = virtual.value;
     parts.work.observe(virtual.value.actors);
+    virtual.value.actors.observeTurns(parts.faults.turns.add);
     if (parts.tracing.turns) virtual.value.actors.observeTurns(parts.tracing.turns.addTurn);
     parts.admission.onDrain(() => virtual.value.actors.yieldAll());
     return virtual;

@@ -146,6 +146,7 @@ export class RunningNode implements SkeinNode {
     warnOfBareSignals(this.runs, main.system.log);
     this.faults = {
       application: parts.faults.application,
+      turns: parts.faults.turns,
       inject: (request) => parts.faults.inject(request),
       reach: (nodes, timeoutMs) => parts.faults.reach(nodes, timeoutMs),
       holdRestartsWith: (hold) => parts.faults.holdRestartsWith(bindContext(hold, inEmptyContext)),

@@ -236,6 +236,8 @@ export interface SkeinNode {
     readonly relay: FaultRelay['send'];
     /** @internal The faults of the application's calls and replicas on this node. */
     readonly application?: Pick<ApplicationFaults, 'set' | 'onHit'>;
+    /** @internal Counts the turns of this node's actors. */
+    readonly turns?: Pick<NodeFaults['turns'], 'read'>;
   };
   /** The agent memories and document indexes of all tenants. */
   readonly memories: MemoriesApi;

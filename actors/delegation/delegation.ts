@@ -214,6 +214,7 @@ function taskOf(invocation: Invocation, kv: ActorRef): Task {
     outputTo: _outputTo,
     purse: _____,
     replica: _replica,
+    workflow: _workflow,
     confidence: _confidence,
     operators: _operators,
     // A spot check would blame the other node for a result that depends on module variables.

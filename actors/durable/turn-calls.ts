@@ -11,6 +11,7 @@ import {
   type SkillPackage,
 } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
+import { sendingAs } from '../../host/index.ts';
 import type { Detached, RefOf } from '../../kernel/index.ts';
 import {
   explainDenial,
@@ -116,7 +117,8 @@ export class TurnCalls {
       tell: (ref, type, ...payload) => system.tell(ref, type, ...payload),
       ask: (ref, type, payload, options) => system.ask(ref, type, payload, { trace, ...options }),
     };
-    const [client, hosts] = [httpClientOf(system), services.limitedHosts];
+    const client = sendingAs(httpClientOf(system), { tenant, actorKind: this.#turn.skill });
+    const hosts = services.limitedHosts;
     return {
       ...remoteServices(services.effects, send, { from: address, context }),
       http: hosts

@@ -18,6 +18,7 @@ import {
   type HttpClient,
   realHttpClient,
   realPorts,
+  sendingAs,
 } from '../../host/index.ts';
 import {
   type ActorContext,
@@ -264,7 +265,8 @@ function httpOfCall(
   send: Detached,
   mayStop: () => boolean,
 ): HttpClient {
-  const client = httpClientOf(system);
+  const actorKind = request.entry?.kind === 'actor' ? skill.manifest.name : undefined;
+  const client = sendingAs(httpClientOf(system), { tenant, workflow: request.workflow, actorKind });
   if (!hosts || !effects) return client;
   const { task, isDirect = false, attempt = 1, resources, timeLeftMs = Infinity, kv } = request;
   const { capabilities, reuseContext } = skill.manifest;

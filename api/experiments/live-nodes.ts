@@ -94,6 +94,7 @@ async function localNodes(
       pid: () => pids.get(name) ?? undefined,
       inject: (request) => node.post('/v1/nodes/self/faults', request),
       reach: (others, timeoutMs) => node.post('/v1/nodes/self/reach', { nodes: others, timeoutMs }),
+      turns: (request) => node.post('/v1/nodes/self/turn-counts', request),
       hold: (forMs) => client.post(`/v1/nodes/${name}/hold`, { forMs }),
     });
   }

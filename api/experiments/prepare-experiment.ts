@@ -11,6 +11,7 @@ import {
   plannedId,
   profileNames,
   readFaultPlan,
+  scenarioOnly,
   simulatedOnly,
 } from '../../chaos/index.ts';
 import {
@@ -22,6 +23,7 @@ import {
   type ThreadName,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
+import { splitTarget } from './fault-target.ts';
 import { liveNodes } from './live-nodes.ts';
 import { processFaultNotes, unsupportedProcessFault } from './process-fault-rules.ts';
 import { natsPidOf } from './stop-faults.ts';
@@ -34,6 +36,8 @@ export interface FaultProfile {
   readonly title: string;
   /** False if the profile has faults that only the simulator supports. */
   readonly isLive: boolean;
+  /** The profile has faults that act on the clients or releases of a scenario. */
+  readonly needsScenario: boolean;
 }
 
 /** Lists the built-in fault profiles. */
@@ -42,7 +46,8 @@ export function faultProfiles(): Promise<readonly FaultProfile[]> {
     profileNames().map(async (name) => {
       const plan = await loadProfile(name);
       const title = plan.ok ? plan.value.title : plan.error.message;
-      return { name, title, isLive: plan.ok && simulatedOnly(plan.value).length === 0 };
+      const isLive = plan.ok && simulatedOnly(plan.value).length === 0;
+      return { name, title, isLive, needsScenario: plan.ok && scenarioOnly(plan.value).length > 0 };
     }),
   );
 }
@@ -56,10 +61,12 @@ export interface ExperimentRequest {
   readonly seed?: number | undefined;
   /** How long faults are injected. */
   readonly forMs: number;
-  /** The target of a single fault, by node names: `n2`, `n2/t1`, `n1>n2`. */
+  /** The target of a single fault, by node names (`n2`, `n2/t1`, `n1>n2`), and its scope (`tool=charge,tenant=acme`). */
   readonly target?: string | undefined;
   /** The parameters of a single fault, such as `status=429`. */
   readonly figures?: readonly string[] | undefined;
+  /** A scenario supplies the application and its load, so the plan may have faults that need one. */
+  readonly hasScenario?: boolean | undefined;
 }
 
 /** A fault plan that has been checked against the running nodes, with its seed. */
@@ -85,6 +92,7 @@ export async function prepareExperiment(
     profile,
     definition,
     forMs,
+    hasScenario,
     seed = Math.floor(realPorts.random.next() * SEED_MAX),
     ...of
   }: ExperimentRequest,
@@ -95,13 +103,20 @@ export async function prepareExperiment(
       ? await loadProfile(profile, forMs)
       : readFaultPlan(JSON.stringify(definition), profile);
   if (!loaded.ok) return loaded;
+  const invalid = (pointer: string, what: string, expected: string) =>
+    failure('FAULT_PLAN_INVALID', { file: profile, pointer, found: what, expected });
+  const [ofScenario] = hasScenario ? [] : scenarioOnly(loaded.value);
+  if (ofScenario !== undefined)
+    return invalid(
+      '/faults',
+      `${ofScenario}, which acts on the clients or releases of a scenario`,
+      'an experiment with a scenario, or faults that need none',
+    );
   const found = await liveNodes(dataDir, signal);
   if (!found.ok) return found;
   const { nodes, isGroup, isBarred } = found.value;
   const plan = withTarget(loaded.value, nodes, of);
   if (!plan.ok) return plan;
-  const invalid = (pointer: string, what: string, expected: string) =>
-    failure('FAULT_PLAN_INVALID', { file: profile, pointer, found: what, expected });
   const natsPid = () => natsPidOf(dataDir);
   const impossible = unsupportedFault(plan.value, {
     isAlone: !isGroup && nodes.length === 1,
@@ -137,15 +152,18 @@ export async function prepareExperiment(
 function withTarget(
   plan: FaultPlan,
   nodes: readonly LiveNode[],
-  { target, figures }: Pick<ExperimentRequest, 'target' | 'figures'>,
+  { target: given, figures }: Pick<ExperimentRequest, 'target' | 'figures'>,
 ): Result<FaultPlan> {
-  if (target === undefined && figures === undefined) return success(plan);
+  if (given === undefined && figures === undefined) return success(plan);
   const [fault, ...more] = plan.faults ?? [];
   if (!fault || more.length > 0 || plan.draw) {
-    const argument = target === undefined ? 'with' : 'target';
+    const argument = given === undefined ? 'with' : 'target';
     const expected = 'the name of a single fault, such as disk-full; a plan sets this in its file';
     return failure('ARGUMENT_INVALID', { argument, found: plan.title, expected });
   }
+  const split = splitTarget(given);
+  if (!split.ok) return split;
+  const { target, scope } = split.value;
   const [node = ''] = target?.split(/[/>]/, 1) ?? [];
   const names = nodes.map(({ name }) => name);
   const indexOf = (wanted: string): number =>
@@ -161,7 +179,9 @@ function withTarget(
   if (target !== undefined && !shape?.test(target)) {
     const [one = 'n1', two = 'n2'] = names;
     const like = {
-      cluster: 'no target, because this fault affects the whole cluster',
+      cluster: FAULTS[fault.fault]?.scopes
+        ? 'a scope such as tenant=acme, because this fault acts on every node'
+        : 'no target, because this fault affects the whole cluster',
       node: one,
       thread: `${one}/t1`,
       link: `${one}>${two}`,
@@ -182,6 +202,9 @@ function withTarget(
   }
   const own = {
     ...fault,
+    ...scope,
+    // The work in a scope may execute on any node.
+    ...(scope && kind === 'node' && !fault.target && { target: { any: nodes.length } }),
     ...(planned === undefined ? {} : { target: { names: [planned] } }),
     ...(typed
       ? { attributes: Object.fromEntries(typed.map(([name, value]) => [name, Number(value)])) }

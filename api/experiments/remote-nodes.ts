@@ -80,6 +80,7 @@ function remoteNode(
         { kind: 'reach', request: { nodes: [...nodes], timeoutMs } },
         timeoutMs + REPORT_MS,
       ),
+    turns: (request) => relay.send(id, { kind: 'turns', request }),
     // The node itself asks its supervisor to delay the restart.
     hold: async () => success(null),
     remote: {

@@ -11,6 +11,7 @@ import {
   type ExperimentReport,
   type FaultPlan,
   type LiveNode,
+  type LiveScenario,
   markdownOf,
   type RunEnd,
 } from '../../chaos/index.ts';
@@ -50,6 +51,8 @@ export interface ExperimentOptions {
   readonly wanted: ExperimentRequest;
   readonly ready: PreparedExperiment;
   readonly load: ExperimentLoad;
+  /** Supplies the load and invariants. `load.rate` is then 0, and `load.run` only checks the cluster's health. */
+  readonly scenario?: LiveScenario | undefined;
   /** The load's command-line flags, for the commands that reproduce the experiment. */
   readonly typed?: string;
   readonly by: string;
@@ -71,7 +74,7 @@ export async function runExperiment(options: ExperimentOptions): Promise<{
   /** The report folder. */
   readonly folder: Result<string>;
 }> {
-  const { name, dataDir, wanted, ready, typed, load, by, stop, tell } = options;
+  const { name, dataDir, wanted, ready, typed, load, scenario, by, stop, tell } = options;
   const { nodes, natsPid, ...prepared } = ready;
   const { clock, timers } = realPorts;
   const experiment = new Experiment(
@@ -87,6 +90,12 @@ export async function runExperiment(options: ExperimentOptions): Promise<{
       tell,
       run: (runId) => runOnce(dataDir, { ...load.run, runId }, load.expected),
       find: (runId) => findRun(dataDir, runId, load.expected),
+      scenario,
+      searchRuns: (filter) =>
+        new ControlClient(dataDir, () => undefined).post('/v1/queries', {
+          kind: 'runs',
+          ...filter,
+        }),
       alerts: () => alertsOn(dataDir, nodes),
     },
   );

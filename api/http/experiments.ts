@@ -56,8 +56,9 @@ const ExperimentRequestSchema = Type.Object(
     ),
     target: Type.Optional(
       Type.String({
-        maxLength: 200,
-        description: 'The target of a single fault: `n2`, `n2/t1`, `n1>n2`.',
+        maxLength: 1_000,
+        description:
+          'The target of a single fault (`n2`, `n2/t1`, `n1>n2`) and its scope (`tool=charge`, `workflow=order`, `actorKind=cart`, `tenant=acme`), separated by commas.',
       }),
     ),
     figures: Type.Optional(
@@ -85,7 +86,11 @@ const StartSchema = Type.Object(
       }),
     ),
     rate: Type.Optional(
-      Type.Integer({ minimum: 0, maximum: 1_000, description: 'Runs started per second.' }),
+      Type.Integer({
+        minimum: 0,
+        maximum: 1_000,
+        description: "Runs started per second. With 0, the application's own work is judged.",
+      }),
     ),
   },
   closed,
@@ -145,7 +150,9 @@ const ExperimentSchema = Type.Object(
     figures: Type.Array(
       Type.Object(
         {
-          what: Type.String({ description: '`runs`, or `questions` for requests between nodes.' }),
+          what: Type.String({
+            description: '`runs`, `turns` of actors, or `questions` for requests between nodes.',
+          }),
           when: Type.String({ description: '`before`, `during` or `after` the faults.' }),
           count,
           answered: count,
@@ -216,7 +223,8 @@ async function viewOf(
   report: ExperimentReport,
   isOwn: boolean,
 ): Promise<ExperimentView> {
-  const { statsOf, PHASES, targetIn, attributesOf, chartOf, worstRuns } = await load();
+  const { statsOf, PHASES, targetIn, attributesOf, chartOf, worstRuns, operationsIn } =
+    await load();
   return {
     ...summaryOf(id, report),
     isOwn,
@@ -229,10 +237,10 @@ async function viewOf(
       atMs: Math.round(fault.atMs - report.begunMs),
       forMs: Math.round(fault.untilMs - fault.atMs),
     })),
-    figures: (['run', 'ask'] as const).flatMap((what) =>
+    figures: operationsIn(report).flatMap((what) =>
       PHASES.map((when) => {
         const { p50Ms, p99Ms, ...found } = statsOf(report, what, when);
-        const name = what === 'run' ? 'runs' : 'questions';
+        const name = { run: 'runs', turn: 'turns', ask: 'questions' }[what];
         return { what: name, when, ...found, p50Ms: rounded(p50Ms), p99Ms: rounded(p99Ms) };
       }),
     ),
@@ -371,7 +379,18 @@ export const EXPERIMENT_OPERATIONS: readonly Operation[] = [
     answer: Type.Object(
       {
         plans: Type.Array(
-          Type.Object({ name: text, title: text, isSingle: Type.Boolean() }, closed),
+          Type.Object(
+            {
+              name: text,
+              title: text,
+              isSingle: Type.Boolean(),
+              needsScenario: Type.Boolean({
+                description:
+                  'Only an experiment with a scenario can inject it, so this API refuses it.',
+              }),
+            },
+            closed,
+          ),
         ),
       },
       closed,
@@ -386,8 +405,18 @@ export const EXPERIMENT_OPERATIONS: readonly Operation[] = [
       );
       return success({
         plans: [
-          ...plans.map(({ name, title }) => ({ name, title, isSingle: false })),
-          ...faults.map(({ name, title }) => ({ name, title, isSingle: true })),
+          ...plans.map(({ name, title, needsScenario }) => ({
+            name,
+            title,
+            isSingle: false,
+            needsScenario,
+          })),
+          ...faults.map(({ name, title, needsScenario = false }) => ({
+            name,
+            title,
+            isSingle: true,
+            needsScenario,
+          })),
         ],
       });
     },

@@ -5,6 +5,7 @@ export const failingServices: Fault = {
   name: 'failing-services',
   title: 'Fails calls from skills to services with an HTTP status (0 refuses the connection)',
   target: 'node',
+  scopes: ['workflow', 'actorKind', 'tenant'],
   attributes: Type.Object(
     {
       status: Type.Integer({ minimum: 0, maximum: 599 }),
@@ -18,6 +19,6 @@ export const failingServices: Fault = {
   }),
   lastsMs: [500, 5_000],
   isRare: true,
-  inject: ({ breakServices }, { node, service: host }, { status = 0, ...rest }) =>
-    breakServices(node, { host, status, ...rest }),
+  inject: ({ breakServices }, { node, service: host, scope }, { status = 0, ...rest }) =>
+    breakServices(node, { host, ...(scope && { scope }), status, ...rest }),
 };

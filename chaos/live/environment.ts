@@ -5,6 +5,7 @@
  */
 import {
   type ActiveFaults,
+  type ApplicationFault,
   type Clock,
   type FaultHits,
   type KillFault,
@@ -28,6 +29,8 @@ import {
   PROCESS_FAULT_TEXT,
   type ProbeResult,
   type ProcessFault,
+  type TurnCounts,
+  type TurnsRequest,
 } from '../../runtime/index.ts';
 import type { BreakableNode, FaultEnvironment } from '../faults/fault.ts';
 
@@ -44,6 +47,8 @@ export interface LiveNode {
     nodes: readonly NodeId[],
     timeoutMs: number,
   ) => Promise<Result<readonly ProbeResult[]>>;
+  /** Returns the counts of the turns that the node's actors have executed during an experiment. */
+  readonly turns: (request: TurnsRequest) => Promise<Result<TurnCounts>>;
   /** Keeps the node from being restarted for the next `forMs`. */
   readonly hold: (forMs: number) => Promise<Result<unknown>>;
   /** Set for a node in another data directory, whose process cannot be signalled from here. */
@@ -63,7 +68,8 @@ export interface RemoteProcess {
 
 type ProcessControls = Pick<BreakableNode, 'crash' | 'stop' | 'pause' | 'starve'>;
 
-const PROCESS_HITS: Readonly<Record<ProcessFault['fault'], string>> = {
+/** The counter of each fault that acts on a whole process. */
+export const PROCESS_HITS: Readonly<Record<ProcessFault['fault'], string>> = {
   'crash-node': 'processes killed',
   'stop-node': 'nodes stopped',
   'pause-node': 'processes paused',
@@ -97,6 +103,7 @@ export interface LiveEnvironmentParts {
   readonly timers: Timers;
   /** What the nodes' policies check. Default: each node's active faults. */
   readonly intent?: FaultIntent;
+  readonly scenario?: FaultEnvironment['scenario'];
   /** Called when a node refuses the faults. */
   readonly onRefused: (why: SkeinError) => void;
 }
@@ -134,7 +141,10 @@ export class LiveEnvironment implements FaultEnvironment {
   readonly nodeIds: readonly NodeId[];
   readonly random: Random;
   readonly network: FaultEnvironment['network'];
+  readonly scenario: FaultEnvironment['scenario'];
   readonly #parts: LiveEnvironmentParts;
+  readonly #application = new Set<ApplicationFault>();
+  #applicationFaults = 0;
   #pausedServer: { readonly pid: number; readonly resume: () => void } | undefined;
   readonly #nodes: ReadonlyMap<NodeId, LiveNode>;
   readonly #faults: ReadonlyMap<NodeId, NodeFaults>;
@@ -152,6 +162,7 @@ export class LiveEnvironment implements FaultEnvironment {
   constructor(parts: LiveEnvironmentParts) {
     this.#parts = parts;
     this.random = parts.random;
+    this.scenario = parts.scenario;
     this.#renewedMs = parts.clock.monotonicMs();
     this.#nodes = new Map(parts.nodes.map((node, at) => [plannedId(at), node]));
     this.nodeIds = [...this.#nodes.keys()];
@@ -219,7 +230,8 @@ export class LiveEnvironment implements FaultEnvironment {
   readonly breakServices: FaultEnvironment['breakServices'] = (id, fault) =>
     added(this.#of(id).services, fault);
 
-  readonly breakApplication: FaultEnvironment['breakApplication'] = () => () => undefined;
+  readonly breakApplication: FaultEnvironment['breakApplication'] = (fault) =>
+    added(this.#application, { ...fault, id: this.#applicationFaults++ });
 
   /** Schedules a change and sends it to the nodes as soon as it is made. */
   readonly later = (delayMs: number, what: () => void): void => {
@@ -268,6 +280,7 @@ export class LiveEnvironment implements FaultEnvironment {
     this.#paused.clear();
     for (const id of this.#held) this.restart(id);
     this.#toxics.clear();
+    this.#application.clear();
     for (const broken of this.#faults.values()) {
       Object.assign(broken.clock, NO_FAULTS.clock);
       Object.assign(broken.disk, NO_FAULTS.disk);
@@ -335,22 +348,20 @@ export class LiveEnvironment implements FaultEnvironment {
     broken.isDeaf = isMainHung;
     const { blows } = broken;
     broken.blows = [];
-    const told = await live.inject({
-      ...this.#requestFor(id),
-      ...(blows.length > 0 ? { blows } : {}),
-    });
+    const request = this.#requestFor(id);
+    const told = await live.inject({ ...request, ...(blows.length > 0 ? { blows } : {}) });
     if (told.ok) {
       this.#count(id, told.value);
       return [id];
     }
-    this.#reportRefusal(told.error, blows.length > 0);
+    const outdated = refusalAsOutdated(live, request.faults, told.error);
+    this.#reportRefusal(outdated ?? told.error, outdated !== undefined || blows.length > 0);
     return [];
   }
 
-  #reportRefusal(error: SkeinError, isOneShot: boolean): void {
-    // If the node cannot inject a one-shot fault, the experiment must not pass as if it had
-    // survived it.
-    const isImpossible = isOneShot && error.code === 'ARGUMENT_INVALID';
+  #reportRefusal(error: SkeinError, mayBeUnsupported: boolean): void {
+    // If the node cannot inject a fault, the experiment must not pass as if it had survived it.
+    const isImpossible = mayBeUnsupported && error.code === 'ARGUMENT_INVALID';
     if (!this.#isOver && (isImpossible || REFUSALS.has(error.code))) this.#parts.onRefused(error);
   }
 
@@ -386,6 +397,7 @@ export class LiveEnvironment implements FaultEnvironment {
     return {
       links,
       services: [...services],
+      ...(this.#application.size > 0 && { application: [...this.#application] }),
       clock: { ...clock },
       disk: { ...disk },
       isStateCut: cuts.size > 0,
@@ -470,6 +482,18 @@ export class LiveEnvironment implements FaultEnvironment {
   #wait(ms: number): Promise<void> {
     return sleep(this.#parts.timers, ms);
   }
+}
+
+/** A node of an earlier release refuses the fields that it does not know. */
+function refusalAsOutdated(
+  { name }: LiveNode,
+  { application, services }: ActiveFaults,
+  error: SkeinError,
+): SkeinError | undefined {
+  const isNew = application !== undefined || services.some(({ scope }) => scope);
+  if (!isNew || error.code !== 'ARGUMENT_INVALID') return undefined;
+  const message = `${name} cannot inject the faults of an application, or faults with a scope; upgrade it to this release (${error.message})`;
+  return { ...error, message };
 }
 
 function added<T>(to: Set<T>, what: T): () => void {

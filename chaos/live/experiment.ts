@@ -5,11 +5,12 @@
  */
 
 import {
+  applicationHitName,
   counted,
+  DETAIL_PREFIX,
+  type FaultHits,
   MAIN_THREAD,
   newRunId,
-  type Random,
-  type RunId,
   type SkeinError,
   sleep,
   type ThreadName,
@@ -21,6 +22,7 @@ import { FAULTS } from '../faults/fault-table.ts';
 import type { FaultPlan } from '../plans/fault-plan.ts';
 import { runSchedule } from '../plans/fault-runner.ts';
 import { type FaultEvent, scheduleWith } from '../plans/fault-schedule.ts';
+import { ApplicationWork, type ApplicationWorkParts } from './application-work.ts';
 import { BlastRadius } from './blast-radius.ts';
 import {
   LiveEnvironment,
@@ -30,26 +32,16 @@ import {
   unappliedFaults,
 } from './environment.ts';
 import { statsOf, targetIn } from './report.ts';
-import type { Answer, ExperimentReport, FaultRecord, Sample } from './results.ts';
-
-/** The outcome of a run, as its caller saw it. */
-export interface RunEnd {
-  readonly answer: Answer;
-  readonly code?: string;
-  /** A human-readable reason. */
-  readonly why?: string;
-  /** The run was rejected before it started, so it has no event history. */
-  readonly isRefused?: boolean;
-}
+import type { ExperimentReport, FaultRecord, Sample } from './results.ts';
+import { RunLoad, type RunLoadParts } from './run-load.ts';
+import type { LiveScenario, ScenarioFindings } from './scenario.ts';
+import { verdictOf, whyStop } from './verdict.ts';
 
 export interface ExperimentParts
-  extends Omit<LiveEnvironmentParts, 'random' | 'onRefused' | 'experiment' | 'intent'> {
-  /** Generates run IDs, which must not depend on the seed. */
-  readonly random: Random;
-  /** Starts a run and waits until it finishes or its outcome becomes unknown. */
-  readonly run: (runId: RunId) => Promise<RunEnd>;
-  /** Looks up a run whose outcome was unknown. */
-  readonly find: (runId: RunId) => Promise<RunEnd>;
+  extends Omit<LiveEnvironmentParts, 'random' | 'onRefused' | 'experiment' | 'intent' | 'scenario'>,
+    Pick<RunLoadParts, 'random' | 'run' | 'find'>,
+    Pick<ApplicationWorkParts, 'searchRuns'> {
+  readonly scenario?: LiveScenario | undefined;
   /** Returns the alerts that are firing. */
   readonly alerts: () => Promise<readonly string[]>;
   /** Stops the experiment early. */
@@ -63,8 +55,8 @@ export interface ExperimentOptions {
   /** The length of the fault phase. */
   readonly forMs: number;
   /**
-   * Runs started per second. With 0 the operator supplies the load, and the faults start
-   * immediately.
+   * Runs started per second. With 0 the application supplies the load, its work is judged, and the
+   * faults start immediately.
    */
   readonly rate: number;
 }
@@ -81,21 +73,24 @@ const POLL_MS = 500;
 const ALERTS_MS = 1_000;
 /** Consecutive healthy checks that establish the steady state. */
 const STEADY_ROUNDS = 3;
-const STOP_SPAN_MS = 5_000;
-const STOP_RUNS_MIN = 10;
+const OBSERVE_MS = 1_000;
 const ACQUIRE_RETRY_MS = 1_000;
 const ACQUIRE_RETRIES = 7;
 const SAMPLES_MAX = 200_000;
 const MESSAGES_MAX = 1_000;
-/** In-flight runs are capped at this many seconds of load. */
-const IN_FLIGHT_S = 10;
 const FOUND_MS = 30_000;
 
+const faultsIn = ({ faults = [], draw }: FaultPlan): readonly string[] => [
+  ...new Set([...faults.map(({ fault }) => fault), ...(draw?.faults ?? [])]),
+];
+
 /** Returns the plan's faults that cannot be injected into a live cluster. */
-export const simulatedOnly = ({ faults = [], draw }: FaultPlan): readonly string[] =>
-  [...new Set([...faults.map(({ fault }) => fault), ...(draw?.faults ?? [])])].filter(
-    (name) => FAULTS[name]?.isSimulatedOnly,
-  );
+export const simulatedOnly = (plan: FaultPlan): readonly string[] =>
+  faultsIn(plan).filter((name) => FAULTS[name]?.isSimulatedOnly);
+
+/** Returns the plan's faults that only a scenario can apply. */
+export const scenarioOnly = (plan: FaultPlan): readonly string[] =>
+  faultsIn(plan).filter((name) => FAULTS[name]?.needsScenario);
 
 /**
  * Returns the plan's schedule for these nodes. A simulation with as many nodes and threads gets the
@@ -121,19 +116,13 @@ export function liveSchedule(
 }
 
 const OUTCOME_TEXT = { failed: 'failed', unknown: 'has an unknown outcome' } as const;
-const percent = (share: number): string => `${Math.round(share * 1_000) / 10} %`;
 
-function describeFailures(codes: readonly string[], report: ExperimentReport): string {
-  const counts = [...Map.groupBy(codes, (code) => code)].map(
-    ([code, all]) => `${all.length} ${code}`,
-  );
-  const runs = codes.length === 1 ? '1 run' : `${codes.length} runs`;
-  const { count, answered } = statsOf(report, 'run', 'before');
-  const advice =
-    count > answered
-      ? `${count - answered} did not succeed before the first fault, so the cluster was already unhealthy`
-      : 'set expect.failedShare in the plan to allow some';
-  return `${runs} failed (${counts.join(', ')}) and the plan allows none; ${advice}`;
+const withoutDetails = (hits: FaultHits): FaultHits =>
+  Object.fromEntries(Object.entries(hits).filter(([name]) => !name.startsWith(DETAIL_PREFIX)));
+
+function countersOf({ hits }: ScenarioFindings): FaultHits {
+  const byName = Map.groupBy(hits, ({ fault, scope }) => applicationHitName(fault, scope));
+  return Object.fromEntries(byName.entries().map(([name, all]) => [name, all.length]));
 }
 
 function whyDown({ name, pid, remote }: LiveNode): string | undefined {
@@ -152,10 +141,9 @@ export class Experiment {
   readonly #schedule: readonly FaultEvent[];
   readonly #radius: BlastRadius;
   readonly #samples: Sample[] = [];
-  /** Runs whose end the load has not seen: they are still open, or their connection was lost. */
-  readonly #unknown = new Set<RunId>();
-  /** The code of each run that failed. Samples are capped, so the verdict cannot rely on them. */
-  readonly #failures = new Map<RunId, string>();
+  readonly #id: string;
+  readonly #load: RunLoad;
+  readonly #application: ApplicationWork;
   readonly #alerts = new Map<string, number>();
   readonly #messages: { readonly atMs: number; readonly what: string }[] = [];
   readonly #startedMs: number;
@@ -165,7 +153,6 @@ export class Experiment {
   #isQuiet = false;
   /** False during warm-up, when requests are slower and are not sampled. */
   #isWarm = true;
-  #runsOpen = 0;
   #refusal: SkeinError | undefined;
   /** This experiment has exclusive use of the nodes' fault injection. */
   #isAcquired = false;
@@ -182,6 +169,29 @@ export class Experiment {
     this.#radius = new BlastRadius(options.plan.blastRadius?.nodes);
     this.#startedMs = parts.clock.monotonicMs();
     this.#startedAtMs = parts.clock.wallMs();
+    this.#id = newRunId(parts.random);
+    this.#load = new RunLoad({
+      rate: options.rate,
+      random: parts.random,
+      run: parts.run,
+      find: parts.find,
+      nowMs: () => this.#nowMs(),
+      isWarm: () => this.#isWarm,
+      onSample: (sample) => {
+        this.#add(sample);
+        this.#checkStopCondition();
+      },
+    });
+    this.#application = new ApplicationWork({
+      experiment: this.#id,
+      judged: options.rate === 0 ? this.#schedule : [],
+      nodes: parts.nodes,
+      searchRuns: parts.searchRuns,
+      timers: parts.timers,
+      startedAtMs: Math.floor(this.#startedAtMs),
+      nowMs: () => this.#nowMs(),
+      onSample: (sample) => this.#add(sample),
+    });
     parts.stop.addEventListener('abort', () => {
       const { reason } = parts.stop;
       this.#stop(`stopped by ${typeof reason === 'string' ? reason : 'the operator'}`);
@@ -189,7 +199,7 @@ export class Experiment {
   }
 
   async run(): Promise<ExperimentReport> {
-    const { random } = this.#parts;
+    const { scenario } = this.#parts;
     const progress = this.#progress;
     progress('checking that the cluster is healthy');
     let problem = await this.#findProblem(this.#healMs);
@@ -205,7 +215,8 @@ export class Experiment {
       clock: this.#parts.clock,
       timers: this.#parts.timers,
       random: seededRandom(this.#options.seed).fork('faults'),
-      experiment: newRunId(random),
+      experiment: this.#id,
+      scenario: scenario?.controls,
       intent: this.#intent(),
       onRefused: (why) => {
         this.#refusal = why;
@@ -220,20 +231,27 @@ export class Experiment {
     await this.#beginLoad();
     const { count, answered } = statsOf(this.soFar(), 'run', 'before');
     if (count > 0 && 2 * answered < count) {
+      this.#isQuiet = true;
       await environment.end();
       return notStarted(`${count - answered} of ${count} runs failed before the first fault`);
     }
     const faultPhase = await this.#injectFaults(environment);
     progress('all faults reverted; waiting for recovery');
     const recoveredAfterMs = await this.#recovery(faultPhase.healedMs);
+    const unrecovered =
+      recoveredAfterMs === null
+        ? `the cluster did not recover within ${this.#healMs / 1_000} s: ${this.#lastProblem} (run skein status to check the nodes)`
+        : undefined;
+    const findings = await scenario?.finish();
     this.#isQuiet = true;
     await within(this.#parts.timers, FOUND_MS, Promise.all(this.#open));
+    const application = await this.#application.finish(faultPhase.healedMs);
     // Nodes that were down have restarted by now, so they can confirm too.
     const confirmed = (await environment.sync()).map((id) => this.#nameOf(id));
-    const hits = Object.fromEntries(
-      [...environment.hits()].map(([id, of]) => [this.#nameOf(id), of]),
-    );
-    const lost = await this.#lost();
+    const counters = new Map([...environment.hits()].map(([id, of]) => [this.#nameOf(id), of]));
+    if (findings?.hits.length) counters.set('scenario', countersOf(findings));
+    const hits = Object.fromEntries([...counters].map(([name, of]) => [name, withoutDetails(of)]));
+    const lost = await this.#load.findLost();
     const report = this.#report({
       ...faultPhase,
       recoveredAfterMs,
@@ -243,7 +261,15 @@ export class Experiment {
       verdict: 'passed',
       reasons: [],
     });
-    const { verdict, reasons } = this.#verdictOf(report);
+    const { verdict, reasons } = verdictOf(report, {
+      plan: this.#options.plan,
+      stopped: this.#stopped,
+      unrecovered,
+      loadFailures: this.#options.rate > 0 ? this.#load.failures : undefined,
+      application,
+      violations: findings?.violations,
+      hits: [...counters.values()],
+    });
     const lapsed = Math.round(environment.lapsedMs() / 1_000);
     const gap = `this command was paused for ${lapsed} s, so its faults expired during that time`;
     const { size } = this.#radius.skipped;
@@ -316,8 +342,13 @@ export class Experiment {
         known.add(nameOf(what));
       }
     });
+    await this.#application.pollTurns();
     const begunMs = this.#nowMs();
     this.#faultPhase = { begunMs };
+    this.#every(OBSERVE_MS, async () => {
+      await this.#application.poll();
+      this.#checkStopCondition();
+    });
     const count = schedule.length === 1 ? '1 fault' : `${schedule.length} faults`;
     progress(`${count} in ${Math.round(forMs / 1_000)} s`);
     environment.endsIn(forMs);
@@ -328,11 +359,13 @@ export class Experiment {
         note(`${event.fault} of ${event.target} skipped: another node is still down`);
       return isAdmitted;
     });
+    this.#parts.scenario?.start();
     await this.#waitUnlessStopped(forMs);
     faults.heal();
     await environment.end();
     const healedMs = this.#nowMs();
     this.#faultPhase = { begunMs, healedMs };
+    void this.#application.pollTurns();
     return { begunMs, healedMs, faults: this.#faultsUntil(begunMs, healedMs) };
   }
 
@@ -344,48 +377,6 @@ export class Experiment {
         ? [{ ...event, atMs, untilMs }]
         : [];
     });
-  }
-
-  #verdictOf(report: ExperimentReport): Pick<ExperimentReport, 'verdict' | 'reasons'> {
-    const { recoveredAfterMs, lost, hits, faults } = report;
-    const { failedShare = 1, p99Ms = Number.POSITIVE_INFINITY } = this.#options.plan.expect ?? {};
-    const { count, answered, p99Ms: slowestMs } = statsOf(report, 'run', 'during');
-    const failed = count === 0 ? 0 : 1 - answered / count;
-    const bad = [
-      ...(recoveredAfterMs === null
-        ? [
-            `the cluster did not recover within ${this.#healMs / 1_000} s: ${this.#lastProblem} (run skein status to check the nodes)`,
-          ]
-        : []),
-      ...(lost.length > 0 ? [`the outcome of ${lost.length} runs is unknown`] : []),
-      ...(failed > failedShare
-        ? [
-            `${percent(failed)} of the runs did not succeed; the plan allows ${percent(failedShare)}`,
-          ]
-        : []),
-      ...((slowestMs ?? 0) > p99Ms
-        ? [`the p99 latency of runs was ${slowestMs?.toFixed(0)} ms; the plan allows ${p99Ms}`]
-        : []),
-    ];
-    if (bad.length > 0) return { verdict: 'failed', reasons: [...this.#whyStopped(), ...bad] };
-    if (this.#stopped !== undefined) return { verdict: 'stopped', reasons: this.#whyStopped() };
-    // A plan that states no share of failed runs allows none.
-    if (this.#options.plan.expect?.failedShare === undefined && this.#failures.size > 0)
-      return {
-        verdict: 'failed',
-        reasons: [describeFailures([...this.#failures.values()], report)],
-      };
-    const isIdle = Object.values(hits).every((each) => Object.keys(each).length === 0);
-    if (isIdle && faults.some(({ fault }) => fault !== 'noop'))
-      return {
-        verdict: 'no effect',
-        reasons: ['the faults hit nothing; check that the runs (--run) use what the faults target'],
-      };
-    return { verdict: 'passed', reasons: [] };
-  }
-
-  #whyStopped(): readonly string[] {
-    return this.#stopped === undefined ? [] : [this.#stopped];
   }
 
   get #healMs(): number {
@@ -424,7 +415,7 @@ export class Experiment {
     const { rate } = this.#options;
     for (const node of this.#parts.nodes) this.#every(ASK_EVERY_MS, () => this.#askFrom(node));
     if (rate === 0) return;
-    this.#every(1_000 / rate, () => this.#oneRun());
+    this.#every(1_000 / rate, () => this.#load.startOne());
     this.#isWarm = false;
     await this.#waitUnlessStopped(WARM_MS);
     this.#isWarm = true;
@@ -437,21 +428,6 @@ export class Experiment {
     this.#open.add(doing);
     void doing.finally(() => this.#open.delete(doing));
     this.#parts.timers.after(everyMs, () => this.#every(everyMs, what));
-  }
-
-  async #oneRun(): Promise<void> {
-    // Unbounded load on an unresponsive cluster would keep it from recovering.
-    if (this.#runsOpen >= IN_FLIGHT_S * this.#options.rate) return;
-    const runId = newRunId(this.#parts.random);
-    const atMs = this.#nowMs();
-    this.#runsOpen++;
-    this.#unknown.add(runId);
-    const { why: _why, ...end } = await this.#parts.run(runId);
-    this.#runsOpen--;
-    if (end.answer !== 'unknown') this.#unknown.delete(runId);
-    if (this.#isWarm) this.#noteFailure(runId, end);
-    this.#add({ atMs, what: 'run', elapsedMs: this.#nowMs() - atMs, runId, ...end });
-    this.#checkStopCondition();
   }
 
   async #askFrom(node: LiveNode): Promise<void> {
@@ -474,15 +450,12 @@ export class Experiment {
     if (this.#isWarm && this.#samples.length < SAMPLES_MAX) this.#samples.push(sample);
   }
 
-  /** Stops the experiment when more runs fail than the plan's `stopWhen` allows. */
   #checkStopCondition(): void {
-    const share = this.#options.plan.stopWhen?.failedShare;
-    if (share === undefined) return;
-    const sinceMs = this.#nowMs() - STOP_SPAN_MS;
-    const recent = this.#samples.filter(({ what, atMs }) => what === 'run' && atMs >= sinceMs);
-    const bad = recent.filter(({ answer }) => answer !== 'answered');
-    if (recent.length >= STOP_RUNS_MIN && bad.length > share * recent.length)
-      this.#stop(`${bad.length} of the last ${recent.length} runs did not succeed`);
+    const { plan, rate } = this.#options;
+    // The application's runs may take longer than the span that `stopWhen` looks at.
+    const timeOf = ({ atMs, elapsedMs }: Sample): number => (rate > 0 ? atMs : atMs + elapsedMs);
+    const why = whyStop(plan, this.#samples, this.#nowMs(), timeOf);
+    if (why !== undefined) this.#stop(why);
   }
 
   // Steady state
@@ -534,19 +507,6 @@ export class Experiment {
       if (goodSinceMs !== undefined && rounds >= STEADY_ROUNDS) return goodSinceMs - healedMs;
       await this.#wait(POLL_MS);
     }
-  }
-
-  async #lost(): Promise<readonly RunId[]> {
-    const lost = [...this.#unknown].map(async (runId) => {
-      const end = await this.#parts.find(runId);
-      this.#noteFailure(runId, end);
-      return end.answer === 'unknown' ? [runId] : [];
-    });
-    return (await Promise.all(lost)).flat();
-  }
-
-  #noteFailure(runId: RunId, { answer, code = 'no code' }: RunEnd): void {
-    if (answer === 'failed') this.#failures.set(runId, code);
   }
 
   // Time

@@ -3,6 +3,7 @@
  * against faults.
  */
 import { markdownText, printable, xmlText } from '../../contracts/index.ts';
+import { describeScope } from '../plans/fault-schedule.ts';
 import type { Answer, ExperimentReport, FaultRecord, Sample } from './results.ts';
 
 /** Statistics of the asks or runs in one phase of an experiment. */
@@ -19,6 +20,16 @@ export type Phase = 'before' | 'during' | 'after';
 /** The phases of an experiment, relative to its faults. */
 export const PHASES: readonly Phase[] = ['before', 'during', 'after'];
 
+/** Returns the number of operations that some samples stand for. */
+export const countOf = (samples: readonly Sample[]): number =>
+  samples.reduce((sum, { count = 1 }) => sum + count, 0);
+
+/** Returns the operations that a report has statistics for. It has turns only if it has judged some. */
+export const operationsIn = ({
+  samples,
+}: Pick<ExperimentReport, 'samples'>): readonly Sample['what'][] =>
+  samples.some(({ what }) => what === 'turn') ? ['run', 'turn', 'ask'] : ['run', 'ask'];
+
 /** Returns the outcome counts and latency percentiles of one phase. */
 export function statsOf(
   { samples, begunMs, healedMs }: Pick<ExperimentReport, 'samples' | 'begunMs' | 'healedMs'>,
@@ -29,14 +40,19 @@ export function statsOf(
   const phaseOf = ({ atMs, elapsedMs }: Sample): Phase =>
     atMs + elapsedMs <= begunMs ? 'before' : atMs < healedMs ? 'during' : 'after';
   const own = samples.filter((sample) => sample.what === what && phaseOf(sample) === phase);
-  const count = (wanted: Answer): number => own.filter(({ answer }) => answer === wanted).length;
-  const times = own
-    .flatMap(({ answer, elapsedMs }) => (answer === 'answered' ? elapsedMs : []))
-    .sort((a, b) => a - b);
-  const at = (share: number): number | null =>
-    times[Math.min(times.length - 1, Math.floor(share * times.length))] ?? null;
+  const withAnswer = (wanted: Answer) => own.filter(({ answer }) => answer === wanted);
+  const count = (wanted: Answer): number => countOf(withAnswer(wanted));
+  const byLatency = withAnswer('answered').sort((a, b) => a.elapsedMs - b.elapsedMs);
+  const at = (share: number): number | null => {
+    let rank = Math.floor(share * countOf(byLatency));
+    for (const { count = 1, elapsedMs } of byLatency) {
+      rank -= count;
+      if (rank < 0) return elapsedMs;
+    }
+    return null;
+  };
   return {
-    count: own.length,
+    count: countOf(own),
     answered: count('answered'),
     failed: count('failed'),
     unknown: count('unknown'),
@@ -80,11 +96,11 @@ export const successRateOf = ({ answered, count }: PhaseStats): string =>
 export function markdownOf(report: ExperimentReport, again: readonly string[]): string {
   const { title, seed, verdict, reasons, faults, hits, recoveredAfterMs, confirmed } = report;
   const { begunMs } = report;
-  const rows = (['run', 'ask'] as const).flatMap((what) =>
+  const rows = operationsIn(report).flatMap((what) =>
     PHASES.map((phase) => {
       const found = statsOf(report, what, phase);
       const { count, failed, unknown, p50Ms, p99Ms } = found;
-      const name = what === 'run' ? 'runs' : 'asks between nodes';
+      const name = { run: 'runs', turn: 'actor turns', ask: 'asks between nodes' }[what];
       return `| ${name} | ${phase} | ${count} | ${successRateOf(found)} | ${failed} | ${unknown} | ${ms(p50Ms)} | ${ms(p99Ms)} |`;
     }),
   );
@@ -117,7 +133,7 @@ export function markdownOf(report: ExperimentReport, again: readonly string[]): 
     '| --: | --: | --- | --- | --- |',
     ...faults.map(
       (fault) =>
-        `| ${seconds(fault.atMs - begunMs)} | ${seconds(fault.untilMs - begunMs)} | ${fault.fault} | ${markdownText(targetIn(report, fault.target))} | ${attributesOf(fault)} |`,
+        `| ${seconds(fault.atMs - begunMs)} | ${seconds(fault.untilMs - begunMs)} | ${fault.fault} | ${markdownText(targetIn(report, fault.target))} | ${markdownText(attributesOf(fault))} |`,
     ),
     '',
     ...(hitRows.length === 0
@@ -145,11 +161,15 @@ export const alertsIn = ({
 }: Pick<ExperimentReport, 'alerts' | 'begunMs'>): readonly string[] =>
   alerts.map(({ atMs, what }) => `alert after ${seconds(atMs - begunMs)} s: ${what}`);
 
-/** Formats the attributes of a fault. */
-export const attributesOf = ({ attributes }: Pick<FaultRecord, 'attributes'>): string =>
-  Object.entries(attributes)
-    .map(([name, value]) => `${name} ${value}`)
-    .join(', ');
+/** Formats the scope and the attributes of a fault. */
+export const attributesOf = ({
+  attributes,
+  scope,
+}: Pick<FaultRecord, 'attributes' | 'scope'>): string =>
+  [
+    ...describeScope(scope),
+    ...Object.entries(attributes).map(([name, value]) => `${name} ${value}`),
+  ].join(', ');
 
 // Chart
 
@@ -225,7 +245,7 @@ export function chartOf(report: ExperimentReport): string {
     ),
     ...shown.map(
       ({ atMs, elapsedMs, answer, what }) =>
-        `<circle cx="${x(atMs).toFixed(1)}" cy="${y(elapsedMs).toFixed(1)}" r="${answer === 'answered' ? (what === 'run' ? 2 : 1.2) : 3}" fill="${COLOURS[answer]}" fill-opacity="${answer === 'answered' ? 0.5 : 0.9}"/>`,
+        `<circle cx="${x(atMs).toFixed(1)}" cy="${y(elapsedMs).toFixed(1)}" r="${answer === 'answered' ? (what === 'ask' ? 1.2 : 2) : 3}" fill="${COLOURS[answer]}" fill-opacity="${answer === 'answered' ? 0.5 : 0.9}"/>`,
     ),
     ...(faults.length === 0 ? [] : [line(begunMs, 'faults start')]),
     ...(report.verdict === 'under way' ? [] : [line(healedMs, 'faults end')]),
@@ -244,7 +264,7 @@ export function chartOf(report: ExperimentReport): string {
     text(
       WIDTH - RIGHT,
       height - 8,
-      'large dots: runs, small dots: asks',
+      'large dots: runs and actor turns, small dots: asks',
       'text-anchor="end" fill="#777"',
     ),
     '</svg>',

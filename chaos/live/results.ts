@@ -5,10 +5,12 @@ import type { FaultEvent } from '../plans/fault-schedule.ts';
 /** The outcome of an ask or a run, as its caller saw it. */
 export type Answer = 'answered' | 'failed' | 'unknown';
 
-/** One ask between nodes, or one run. */
+/** One ask between nodes, one run, or the similar turns of actors within about a second. */
 export interface Sample {
   readonly atMs: number;
-  readonly what: 'ask' | 'run';
+  readonly what: 'ask' | 'run' | 'turn';
+  /** The number of turns. Default: 1. */
+  readonly count?: number;
   readonly answer: Answer;
   readonly elapsedMs: number;
   /** Set for a run. */
@@ -19,8 +21,8 @@ export interface Sample {
 }
 
 /**
- * `not started` means that the cluster was unhealthy beforehand. `no effect` means that the faults
- * hit nothing.
+ * `not started` means that the cluster was unhealthy beforehand. `no effect` means that a fault
+ * hit nothing, or that no work was observed.
  */
 export type Verdict = 'passed' | 'failed' | 'stopped' | 'no effect' | 'not started' | 'under way';
 

@@ -27,7 +27,10 @@ function addExperiments(program: CliCommand): void {
   const experiment = (command: CliCommand): CliCommand =>
     command
       .addArgument(profile())
-      .option('--target <name>', 'target of a single fault: n2, n2/t1 or n1>n2 (default: random)')
+      .option(
+        '--target <name>',
+        'target of a single fault: n2, n2/t1, n1>n2, or a scope such as tool=charge,tenant=acme (default: random)',
+      )
       .option(
         '--with <figure=number...>',
         'parameters of a single fault, e.g. status=429 (default: random)',
@@ -59,7 +62,7 @@ function addExperiments(program: CliCommand): void {
     .option('--expect <json>', 'expected result; any other result counts as a failure')
     .option(
       '--rate <n>',
-      'runs started per second; 0 if you generate the load yourself',
+      'runs started per second; 0 judges the work that your application generates',
       wholeNumber(0, 1_000),
       5,
     )

@@ -45,11 +45,23 @@ const GREETING = '{"name":"you"}';
 async function listProfiles(): Promise<Result<readonly FaultProfile[]>> {
   const remote = remoteOf();
   if (!remote) return success(await faultProfiles());
-  type Plan = { readonly name: string; readonly title: string; readonly isSingle: boolean };
+  type Plan = {
+    readonly name: string;
+    readonly title: string;
+    readonly isSingle: boolean;
+    readonly needsScenario?: boolean;
+  };
   const listed = await remote.call<{ readonly plans: readonly Plan[] }>('GET', '/v1/fault-plans');
   if (!listed.ok) return listed;
   const plans = listed.value.plans.filter(({ isSingle }) => !isSingle);
-  return success(plans.map(({ name, title }) => ({ name, title, isLive: true })));
+  return success(
+    plans.map(({ name, title, needsScenario = false }) => ({
+      name,
+      title,
+      isLive: true,
+      needsScenario,
+    })),
+  );
 }
 
 export async function chaosListCommand({ json }: GlobalOptions): Promise<number> {
@@ -59,9 +71,9 @@ export async function chaosListCommand({ json }: GlobalOptions): Promise<number>
   if (json) printJson(profiles);
   else
     printTable(
-      profiles.map(({ name, title, isLive }) => [
+      profiles.map(({ name, title, isLive, needsScenario }) => [
         bold(name),
-        isLive ? title : `${title} (\`skein sim\` only)`,
+        `${title}${isLive ? '' : ' (`skein sim` only)'}${needsScenario ? ' (needs a scenario)' : ''}`,
       ]),
       { header: ['profile', 'description'], fit: 'wrap' },
     );
@@ -116,6 +128,7 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
       ...report,
       samples: undefined,
       runs: phaseStatistics(report, 'run'),
+      turns: phaseStatistics(report, 'turn'),
       asks: phaseStatistics(report, 'ask'),
     });
   else showOutcome(outcomeOfReport(report));

@@ -5,7 +5,7 @@ export interface ChaosOptions extends GlobalOptions {
   readonly seed?: number;
   /** How long faults are injected, in milliseconds. */
   readonly for: number;
-  /** The target of a single fault: `n2`, `n2/t1` or `n1>n2`. */
+  /** The target of a single fault: `n2`, `n2/t1`, `n1>n2`, or a scope such as `tool=charge`. */
   readonly target?: string;
   /** The parameters of a single fault, such as `status=429`. */
   readonly with?: readonly string[];

@@ -7,6 +7,7 @@ import {
   alertsIn,
   describeRecovery,
   type ExperimentReport,
+  operationsIn,
   PHASES,
   statsOf,
   successRateOf,
@@ -31,8 +32,17 @@ export interface ChaosReportOptions extends GlobalOptions {
   readonly all?: boolean;
 }
 
+type Operation = ExperimentReport['samples'][number]['what'];
+
+/** The name of each operation in the HTTP API. */
+const FIGURES: Readonly<Record<Operation, string>> = {
+  run: 'runs',
+  turn: 'turns',
+  ask: 'questions',
+};
+
 /** Returns the statistics of each phase, for `--json`. */
-export const phaseStatistics = (report: ExperimentReport, what: 'run' | 'ask') =>
+export const phaseStatistics = (report: ExperimentReport, what: Operation) =>
   Object.fromEntries(PHASES.map((phase) => [phase, statsOf(report, what, phase)]));
 
 type Phase = (typeof PHASES)[number];
@@ -46,7 +56,8 @@ interface Outcome
   readonly alerts: readonly string[];
   /** The effects of the faults, with a count for each node that had one. */
   readonly hits: readonly (readonly [what: string, count: number])[];
-  readonly stats: (what: 'run' | 'ask', phase: Phase) => PhaseStats;
+  readonly operations: readonly Operation[];
+  readonly stats: (what: Operation, phase: Phase) => PhaseStats;
   /** What `--json` prints. */
   readonly json: object;
 }
@@ -56,6 +67,7 @@ export const outcomeOfReport = (report: ExperimentReport): Outcome => ({
   startedAt: new Date(report.startedAtMs).toISOString(),
   alerts: alertsIn(report),
   hits: Object.values(report.hits).flatMap((found) => Object.entries(found)),
+  operations: operationsIn(report),
   stats: (what, phase) => statsOf(report, what, phase),
   json: report,
 });
@@ -65,10 +77,11 @@ export const outcomeOfView = ({ picture: _picture, ...view }: ExperimentView): O
   confirmed: view.undoneBy,
   alerts: view.alerts.map((what) => `alert: ${what}`),
   hits: view.hits.map(({ what, count }) => [what, count]),
-  stats: (what, phase) => {
-    const wanted = what === 'run' ? 'runs' : 'questions';
-    return view.figures.find((each) => each.what === wanted && each.when === phase) as PhaseStats;
-  },
+  operations: (['run', 'turn', 'ask'] as const).filter((what) =>
+    view.figures.some((each) => each.what === FIGURES[what]),
+  ),
+  stats: (what, phase) =>
+    view.figures.find((each) => each.what === FIGURES[what] && each.when === phase) as PhaseStats,
   json: view,
 });
 
@@ -91,11 +104,11 @@ export function showOutcome(outcome: Outcome): void {
   if (sums.size > 0)
     printLine(`  ${wrap([...sums].map(([what, count]) => `${count} ${what}`).join(', '), 2)}`);
   printLine();
-  const rows = (['run', 'ask'] as const).flatMap((what) =>
+  const rows = outcome.operations.flatMap((what) =>
     PHASES.map((phase) => {
       const stats = outcome.stats(what, phase);
       const { count, failed, unknown, p50Ms, p99Ms } = stats;
-      const name = `${what === 'run' ? 'runs' : 'requests'} ${phase}`;
+      const name = `${what === 'ask' ? 'requests' : FIGURES[what]} ${phase}`;
       return [
         name,
         `${count}`,

@@ -4,6 +4,7 @@
 
 import Type, { type Static } from 'typebox';
 import { closed } from '../validation/check.ts';
+import { ApplicationFaultSchema, FaultScopeSchema } from './application-faults.ts';
 
 const share = Type.Optional(Type.Number({ minimum: 0, maximum: 1 }));
 const ms = Type.Optional(Type.Number({ minimum: 0, maximum: 600_000 }));
@@ -41,6 +42,8 @@ export const ServiceFaultSchema = Type.Object(
   {
     /** The host name as it appears in the skills' URLs. Default: all services. */
     host: name,
+    /** Restricts the fault to a workflow, an actor kind or a tenant. Default: all code. */
+    scope: Type.Optional(FaultScopeSchema),
     /** The fraction of requests that are affected. Default: all. */
     share,
     /** Added latency per response. */
@@ -60,6 +63,8 @@ export const ActiveFaultsSchema = Type.Object(
   {
     links: Type.Array(ToxicSchema, { maxItems: 1_000 }),
     services: Type.Array(ServiceFaultSchema, { maxItems: 100 }),
+    /** It is omitted when empty, because a node of an earlier release refuses it. */
+    application: Type.Optional(Type.Array(ApplicationFaultSchema, { maxItems: 1_000 })),
     /** The offset of the wall clock, and the speed of all clocks, where 1 is real time. */
     clock: Type.Object(
       {

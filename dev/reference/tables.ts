@@ -41,22 +41,32 @@ interface ParameterSchema {
 }
 
 export function faultsPage(): string {
-  const rows = Object.values(FAULTS).map(({ name, title, target, attributes, isSimulatedOnly }) => {
+  const rows = Object.values(FAULTS).map((fault) => {
+    const { name, title, target, attributes, scopes = [], isSimulatedOnly, needsScenario } = fault;
     const { properties = {}, required = [] } = attributes as ParameterSchema;
     const parameters = Object.entries(properties).map(
       ([parameter, { minimum, maximum }]) =>
         `${code(parameter)} ${minimum} to ${maximum}${required.includes(parameter) ? '' : ' (default: all)'}`,
     );
     const where = isSimulatedOnly ? 'simulated' : 'live, simulated';
-    return [code(name), title, target, parameters.join(', '), where];
+    const available = needsScenario ? `${where}; needs a scenario` : where;
+    return [
+      code(name),
+      title,
+      target,
+      scopes.map((scope) => code(scope)).join(', '),
+      parameters.join(', '),
+      available,
+    ];
   });
   return generatedPage(
     'Faults',
     'chaos/faults/',
     `A fault profile can inject these faults into [live nodes](../guides/chaos-engineer.md) or into the
 [simulator](../internals/simulation.md). A parameter that the profile omits is drawn from the seed. \`share\` is a fraction of
-packets or calls, from 0 to 1. Other parameters have their unit in their name.`,
-    table(['Fault', 'Effect', 'Target', 'Parameters', 'Available'], rows),
+packets or calls, from 0 to 1. Other parameters have their unit in their name. A [scope](../guides/chaos-engineer.md#scopes) limits
+a fault to a part of an application.`,
+    table(['Fault', 'Effect', 'Target', 'Scopes', 'Parameters', 'Available'], rows),
   );
 }
 

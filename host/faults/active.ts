@@ -66,10 +66,15 @@ export const activeFaults = (): ActiveFaults => active;
 /** Lists the parts of the node that have active faults, in human-readable words. */
 export function describeActiveFaults(): readonly string[] {
   if (active === NO_FAULTS) return [];
-  const { links, services, clock, disk, filledMiB, isStateCut, hung } = active;
+  const { links, services, clock, disk, filledMiB, isStateCut, hung, application = [] } = active;
   return [
     ...(links.length > 0 ? ['links to other nodes'] : []),
     ...(services.length > 0 ? ['services that skills call'] : []),
+    ...new Set(
+      application.map(
+        ({ fault }) => `the application's ${fault.endsWith('-replica') ? 'replicas' : 'calls'}`,
+      ),
+    ),
     ...(clock.skewMs !== 0 || clock.rate !== 1 ? ['its clock'] : []),
     ...(disk.isFull || disk.stallMs > 0 ? ['its disk'] : []),
     ...(filledMiB > 0 ? ['its memory'] : []),

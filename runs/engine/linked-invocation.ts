@@ -21,6 +21,7 @@ export function linkedInvocation(
     ...reachOf(call, run),
     ...(takesCheckpoints(call) && (isOnce(skill) || !isOmitted) && { checkpointTo: outputTo }),
     outputTo,
+    workflow: args.plan.plan,
     ...(resumes && { resumes }),
     ...(callerTrace && { callerTrace }),
     ...contextForSkill(skill, args.terms.callerContext),

@@ -9,6 +9,7 @@ import { resolve } from 'node:path';
 import { ApplicationFaults } from '../../actors/index.ts';
 import {
   type ActiveFaults,
+  applicationHitName,
   canonicalJson,
   DEFAULT_TENANT,
   type FaultHits,
@@ -28,6 +29,7 @@ import {
   faultHits,
   injectKill,
   NO_FAULTS,
+  onFaults,
   setActiveFaults,
 } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
@@ -37,6 +39,7 @@ import { auditTo } from '../policy/audit-operator.ts';
 import { authorizeOperator } from '../policy/authorize-operator.ts';
 import type { ProbeResult, ProcessFault } from './fault-requests.ts';
 import { PROCESS_FAULT_TEXT, ProcessFaults } from './process-faults.ts';
+import { TurnTally } from './turn-tally.ts';
 
 /** Long enough for a renewal from a heavily loaded machine. */
 export const FAULT_LEASE_MS = 5_000;
@@ -90,6 +93,10 @@ let holder:
 export class NodeFaults {
   /** @internal */
   readonly application: ApplicationFaults;
+  /** @internal */
+  readonly turns: TurnTally;
+  /** Set while the application's faults follow the lease. */
+  #leased: (() => void)[] | undefined;
   /** Undefined on a node without a data directory, which keeps `#barredInMemory` instead. */
   readonly #barredFile: string | undefined;
   #barredInMemory: string | undefined;
@@ -102,6 +109,7 @@ export class NodeFaults {
     this.#barredFile = dataDir === 'memory' ? undefined : resolve(dataDir, FAULTS_BARRED_FILE);
     this.#process = new ProcessFaults(system.timers, this.#barredFile);
     this.application = new ApplicationFaults(system);
+    this.turns = new TurnTally(system.clock);
     this.#system = system;
     this.#journal = journal;
     this.#policy = policy;
@@ -252,7 +260,8 @@ export class NodeFaults {
     blows = [],
   }: FaultRequest): Promise<Result<never> | undefined> {
     const standing = isNone(faults) ? [] : Object.keys(Object(broken(faults)));
-    const names = [...standing, ...blows.map(({ kind }) => kind)];
+    const ofApplication = faults.application?.map(({ fault }) => fault) ?? [];
+    const names = [...standing, ...ofApplication, ...blows.map(({ kind }) => kind)];
     if (!intent && names.length === 0) return undefined;
     const here = { faults: names, nodes: 1, forMs: FAULT_LEASE_MS };
     const { node } = this.#system;
@@ -306,7 +315,25 @@ export class NodeFaults {
     if (hasChanged) void this.#record('faults.changed', { by, faults: broken(faults) });
     // A frozen main thread cannot receive renewals, so the lease covers the freeze.
     const frozenMs = Math.max(0, ...faults.hung.map(({ forMs }) => forMs));
+    if (faults.application?.length) this.#leased ??= this.#followLease();
     setActiveFaults(isNone(faults) ? NO_FAULTS : faults, FAULT_LEASE_MS + frozenMs);
+  }
+
+  /** The lease belongs to the process, so the node subscribes to it only while its application has faults. */
+  #followLease(): (() => void)[] {
+    const { application } = this;
+    return [
+      application.onHit(({ id, fault }) => {
+        const scope = application.active.find((each) => each.id === id)?.scope;
+        faultHit(applicationHitName(fault, scope));
+      }),
+      onFaults(() => {
+        application.set(activeFaults().application ?? []);
+        if (application.active.length > 0) return;
+        for (const unsubscribe of this.#leased ?? []) unsubscribe();
+        this.#leased = undefined;
+      }),
+    ];
   }
 
   #record(
@@ -346,7 +373,7 @@ const isNone = (faults: ActiveFaults): boolean => broken(faults) === 'none';
 function broken(faults: ActiveFaults): Json {
   const left = Object.entries(faults).filter(
     ([name, value]) =>
-      canonicalJson(value) !== canonicalJson(NO_FAULTS[name as keyof ActiveFaults]),
+      canonicalJson(value) !== canonicalJson(NO_FAULTS[name as keyof ActiveFaults] ?? []),
   );
   return left.length === 0 ? 'none' : (Object.fromEntries(left) as Json);
 }

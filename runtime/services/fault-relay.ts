@@ -81,6 +81,8 @@ export class FaultRelay {
         return faults.inject(relayed.request);
       case 'reach':
         return faults.reach(relayed.request.nodes, relayed.request.timeoutMs);
+      case 'turns':
+        return success(faults.turns.read(relayed.request));
       case 'process':
         if (relayed.life === life) return faults.injectIntoProcess(relayed.request);
         return failure('NODE_AWAY', { reason: `${self} has restarted since the request was sent` });

@@ -7,7 +7,11 @@ import {
   type NodeId,
   type ThreadName,
 } from '../../contracts/index.ts';
-import { ActiveFaultsSchema, KillFaultSchema } from '../../contracts/schemas.ts';
+import {
+  ActiveFaultsSchema,
+  FAULT_SCOPE_FIELDS,
+  KillFaultSchema,
+} from '../../contracts/schemas.ts';
 import type { AskResult } from '../../kernel/index.ts';
 import { HALT_TEXT_MAX } from '../../sandbox/index.ts';
 
@@ -56,6 +60,33 @@ export const ProbeRequestSchema = Type.Object(
   closed,
 );
 
+/** Validates a `TurnsRequest`. */
+export const TurnsRequestSchema = Type.Object(
+  {
+    experiment: text(64),
+    /** The experiment judges the turns that match any of these. */
+    scopes: Type.Array(Type.Object(FAULT_SCOPE_FIELDS, closed), { maxItems: 1_000 }),
+  },
+  closed,
+);
+/** Asks a node for the turns of its actors. The first request of an experiment starts the count. */
+export type TurnsRequest = Static<typeof TurnsRequestSchema>;
+
+/** The number of turns with one outcome and about one latency. */
+export interface TurnCount {
+  readonly isJudged: boolean;
+  /** The error code of failed turns. */
+  readonly code?: string;
+  readonly elapsedMs: number;
+  readonly count: number;
+}
+
+/** The turns that a node has executed since `startedAtMs`. */
+export interface TurnCounts {
+  readonly startedAtMs: number;
+  readonly counts: readonly TurnCount[];
+}
+
 const ProcessFaultSchema = Type.Object(
   {
     by,
@@ -76,6 +107,7 @@ export const RelayedRequestSchema = Type.Union([
   Type.Object({ kind: Type.Literal('describe') }, closed),
   Type.Object({ kind: Type.Literal('inject'), request: FaultRequestSchema }, closed),
   Type.Object({ kind: Type.Literal('reach'), request: ProbeRequestSchema }, closed),
+  Type.Object({ kind: Type.Literal('turns'), request: TurnsRequestSchema }, closed),
   Type.Object(
     {
       kind: Type.Literal('process'),
@@ -123,6 +155,7 @@ export interface RelayedAnswers {
   readonly describe: FaultTarget;
   readonly inject: FaultHits;
   readonly reach: readonly ProbeResult[];
+  readonly turns: TurnCounts;
   readonly process: null;
   readonly block: null;
   readonly unblock: null;

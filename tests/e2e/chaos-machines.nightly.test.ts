@@ -353,6 +353,11 @@ withNats.describe('on three nodes with separate data directories', { timeout: 30
     const downMs = performance.now();
     await until('the node is restarted', async () => (await first()).pid !== null, WAIT_MS);
     expect(performance.now() - downMs).toBeGreaterThan(4_000);
-    expect(await report).toMatchObject({ verdict: 'passed', reasons: [], lost: [] });
+    // The crash has hit and the cluster has recovered, but there was no load to judge.
+    expect(await report).toMatchObject({
+      verdict: 'no effect',
+      reasons: [expect.stringMatching(/^no run or actor turn/)],
+      lost: [],
+    });
   });
 });

@@ -34,7 +34,10 @@ afterAll(async () => {
 });
 
 it('has a case for every fault that a real node can have', () => {
-  const real = Object.values(FAULTS).filter(({ isSimulatedOnly }) => !isSimulatedOnly);
+  // The faults of an application act on the whole cluster, and `chaos-application.full.test.ts` has them.
+  const real = Object.values(FAULTS).filter(
+    ({ isSimulatedOnly, scopes, target }) => !isSimulatedOnly && !(scopes && target === 'cluster'),
+  );
   const expected = real.map(({ name }) => name).filter((name) => name !== 'noop');
   expect(names.toSorted()).toEqual(expected.toSorted());
 });

@@ -143,9 +143,10 @@ function StartForm({ client, isFree }: { client: SkeinClient; isFree: boolean })
   const choices = (single: boolean) =>
     plans.value
       ?.filter((each) => each.isSingle === single)
-      .map(({ name, title }) => (
-        <option key={name} value={name}>
+      .map(({ name, title, needsScenario }) => (
+        <option key={name} value={name} disabled={needsScenario}>
           {name}: {title}
+          {needsScenario && ' (needs a scenario)'}
         </option>
       ));
   return (
@@ -159,7 +160,7 @@ function StartForm({ client, isFree }: { client: SkeinClient; isFree: boolean })
       </select>
       <div class="fields">
         {field('seconds', 'Duration in seconds', 'decimal')}
-        {isSingle && field('target', 'Target, such as n2 or n2/t1 (random if empty)')}
+        {isSingle && field('target', 'Target, such as n2, n2/t1 or tool=charge (random if empty)')}
         {isSingle && field('figures', 'Parameters, such as status=429 (random if empty)')}
       </div>
       <div class="fields">

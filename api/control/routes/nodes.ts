@@ -6,6 +6,7 @@ import {
   FaultRequestSchema,
   ProbeRequestSchema,
   RelaySchema,
+  TurnsRequestSchema,
   workOf,
 } from '../../../runtime/index.ts';
 import { HALT_TEXT_MAX } from '../../../sandbox/index.ts';
@@ -142,6 +143,9 @@ export const NODE_ROUTES: readonly Route[] = [
     group: oneNode,
   }),
   nodeRoute('faults', FaultRequestSchema, ({ faults }, body) => faults.inject(body)),
+  nodeRoute('turn-counts', TurnsRequestSchema, async ({ faults }, body) =>
+    success(faults.turns?.read(body)),
+  ),
   nodeRoute('reach', ProbeRequestSchema, ({ faults }, { nodes, timeoutMs }) =>
     faults.reach(nodes, timeoutMs),
   ),

@@ -49,8 +49,12 @@ async function experimentIn({ plan = PLAN, run, isWell, found, onProcessFault }:
     pid: () => 1,
     inject: async ({ faults }) => {
       told.set(name, [...(told.get(name) ?? []), { atMs: nowMs(), faults }]);
-      return success({ 'packets cut': faults.links.length > 0 ? 5 : 0 });
+      return success({
+        'packets cut': faults.links.length > 0 ? 5 : 0,
+        'changes of the clock': faults.clock.skewMs === 0 ? 0 : 1,
+      });
     },
+    turns: async () => success({ startedAtMs: 0, counts: [] }),
     reach: async (nodes) => {
       const answer = (isWell?.(nowMs()) ?? true) ? 'answered' : 'unknown';
       return success(nodes.map((id) => ({ node: id, answer, elapsedMs: 2 }) as const));
@@ -78,6 +82,7 @@ async function experimentIn({ plan = PLAN, run, isWell, found, onProcessFault }:
       run: async () => run?.(nowMs()) ?? { answer: 'answered' },
       alerts: async () => (nowMs() > 10_500 ? ['beta is gone'] : []),
       find: async () => found ?? { answer: 'answered' },
+      searchRuns: async () => success([]),
       tell: () => undefined,
     },
   ).run();
