@@ -194,6 +194,7 @@ export class NodeLifecycle {
       admitGrowth: (key, bytes) =>
         parts.storage.admitNow(splitActorKey(key).tenant, 'actors', bytes),
       snapshotBytes: ports.snapshotBytes,
+      openTable: ports.openActorTable,
     });
     if (!virtual.ok) return virtual;
     parts.virtual = virtual.value;

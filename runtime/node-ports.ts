@@ -14,6 +14,7 @@ import {
   realThreads,
 } from '../host/index.ts';
 import type { ActorSystem } from '../kernel/index.ts';
+import type { ActorTable } from '../store/index.ts';
 import type { RestartIntensity, Strategy } from '../supervisor/index.ts';
 import {
   createLog,
@@ -58,6 +59,8 @@ export interface NodePorts extends Ports {
   readonly equip?: (system: ActorSystem) => void;
   /** @internal Executes workflow code in a simulation. Default: the node's sandbox hosts. */
   readonly workflowSandbox?: WorkflowSandbox;
+  /** @internal Opens the actors of a standalone node in a simulation. Default: a file in the data directory. */
+  readonly openActorTable?: () => ActorTable;
   /** The restart strategy for lost threads. Default: that of `startThreads`. */
   readonly threadStrategy?: Strategy;
   /** The restart limit of the node's other supervisors; default RESTART_LIMIT. */

@@ -3,8 +3,8 @@
  * values.
  */
 
-export { openActorTable } from './actors/actor-file.ts';
-export type { ActorTable } from './actors/actor-table.ts';
+export { memoryActorDatabase, openActorTable } from './actors/actor-file.ts';
+export { ActorTable } from './actors/actor-table.ts';
 export type { DueRow, FieldRange, PartitionRows, Row, RowCursor } from './actors/partition-rows.ts';
 export { copyStreams } from './backup/copy-streams.ts';
 export { FREEZE_MS, freezeDatabases, thawDatabases } from './backup/frozen-databases.ts';

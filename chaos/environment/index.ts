@@ -5,6 +5,7 @@
 export { AmbientCall, forbidAmbient } from './forbid-ambient.ts';
 export { prefixedState } from './prefixed-state.ts';
 export { seededRandom, uniformOf, xoshiro128 } from './seeded-random.ts';
+export { SimulatedActorFile } from './simulated-actor-file.ts';
 export { type SimulatedBus, simulatedBus } from './simulated-bus.ts';
 export { type SimulatedTime, simulatedTime } from './simulated-clock.ts';
 export { DiskError, SimulatedDisk } from './simulated-disk.ts';

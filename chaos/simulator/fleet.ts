@@ -1,8 +1,9 @@
 /** The machines and the network of a simulation. It starts and restarts their nodes, and lets faults act on them. */
 import type { ApplicationFault, NodeId, Random, ServiceFault } from '../../contracts/index.ts';
 import { DriftingClock } from '../../host/index.ts';
-import { memoryObjects } from '../../store/index.ts';
+import { memoryKeyValue, memoryObjects } from '../../store/index.ts';
 import {
+  SimulatedActorFile,
   type SimulatedBus,
   SimulatedDisk,
   type SimulatedState,
@@ -36,9 +37,8 @@ export interface FleetOptions<Node extends NodeProcess> {
 export type FaultObserver = Pick<FaultEnvironment, 'drift' | 'loss'> &
   Pick<SimulatedControls, 'rolledBack' | 'damage'> & { readonly wiped: (id: NodeId) => void };
 
-interface Hardware {
-  readonly clock: DriftingClock;
-  readonly disk: SimulatedDisk;
+interface Hardware extends Pick<Machine, 'clock' | 'disk'> {
+  files: Pick<Machine, 'keyValue' | 'actorFile'>;
   readonly brokenServices: Set<ServiceFault>;
   incarnations: number;
 }
@@ -82,6 +82,7 @@ export class Fleet<Node extends NodeProcess> {
         {
           clock: new DriftingClock(time.clock),
           disk: new SimulatedDisk(),
+          files: this.#emptyFiles(),
           brokenServices: new Set(),
           incarnations: 0,
         },
@@ -114,6 +115,7 @@ export class Fleet<Node extends NodeProcess> {
       threads,
       clock: hardware.clock,
       disk: hardware.disk,
+      ...hardware.files,
       brokenServices: hardware.brokenServices,
       onReady: () => {
         this.#sendFaults(node);
@@ -159,11 +161,19 @@ export class Fleet<Node extends NodeProcess> {
         disk: (id) => this.diskOf(id),
         wipe: (id) => {
           this.diskOf(id).wipe();
+          this.#of(id).files = this.#emptyFiles();
           observer.wiped(id);
         },
         rolledBack: observer.rolledBack,
         damage: observer.damage,
       },
+    };
+  }
+
+  #emptyFiles(): Hardware['files'] {
+    return {
+      keyValue: memoryKeyValue(this.#options.time.clock),
+      actorFile: new SimulatedActorFile(),
     };
   }
 

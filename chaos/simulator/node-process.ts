@@ -15,6 +15,7 @@ import {
 import { GOSSIP_MAIN_URL, type MemberReport, runGossipThread } from '../../cluster/index.ts';
 import {
   failure,
+  type KeyValue,
   type Log,
   MAIN_THREAD,
   type NodeId,
@@ -35,7 +36,7 @@ import {
 import { type ActorSystem, joinBus, provideModule } from '../../kernel/index.ts';
 import { type Cluster, cannotInvite, type NodePorts, type SkeinNode } from '../../runtime/index.ts';
 import { memoryPackageStore, SkillRegistry } from '../../skills/index.ts';
-import { memoryKeyValue, type Objects, watchJournal } from '../../store/index.ts';
+import { type Objects, watchJournal } from '../../store/index.ts';
 import { type Joined, runWorkerThread, treeOf } from '../../supervisor/index.ts';
 import { NO_TRACING } from '../../telemetry/index.ts';
 import { DirectLinks, OWN_OPERATOR, type PeerSessions } from '../../transport/index.ts';
@@ -43,6 +44,7 @@ import {
   openSimulatedJournal,
   portsOf,
   prefixedState,
+  type SimulatedActorFile,
   type SimulatedBus,
   type SimulatedDisk,
   SimulatedLife,
@@ -57,7 +59,7 @@ import {
   simulatedThreads,
 } from '../environment/index.ts';
 
-/** What a node finds when it starts. The clock and the disk outlive its process. */
+/** What a node finds when it starts. The clock, the disk and the files outlive its process. */
 export interface Machine {
   readonly id: NodeId;
   /** Starts at 1. */
@@ -72,6 +74,9 @@ export interface Machine {
   readonly threads: number;
   readonly clock: DriftingClock;
   readonly disk: SimulatedDisk;
+  /** The files in which a node that is in no cluster stores its values and its actors. */
+  readonly keyValue: KeyValue;
+  readonly actorFile: SimulatedActorFile;
   readonly brokenServices: ReadonlySet<ServiceFault>;
   /** Called when the node is ready. */
   readonly onReady: (node: SkeinNode) => void;
@@ -249,7 +254,7 @@ export class NodeProcess {
 
   #nodePorts(): NodePorts {
     const { id, life } = this;
-    const { incarnation, disk } = this.#machine;
+    const { incarnation, disk, actorFile } = this.#machine;
     const { clock, timers } = this.ports;
     const { key } = simulatedIdentity(id);
     return {
@@ -260,7 +265,7 @@ export class NodeProcess {
         if (!opened.ok) return opened;
         const { journal, problem } = watchJournal(opened.value.journal, { clock, timers });
         const recovered = opened.value.damage ? [opened.value.damage.reason] : [];
-        const keyValue = memoryKeyValue(clock);
+        const keyValue = { ...this.#machine.keyValue, close: async () => undefined };
         return success({ journal, keyValue, journalProblem: problem, recovered });
       },
       openRegistry: async (_options, trust) => {
@@ -268,6 +273,7 @@ export class NodeProcess {
         if (registry.ok) for (const skill of this.#program.packages) registry.value.hold(skill);
         return registry;
       },
+      openActorTable: () => actorFile.open(life),
       openCluster: async () => success(this.#cluster()),
       threads: ({ main }) => (main === GOSSIP_MAIN_URL ? this.#gossip : this.#threads),
       http: this.#httpFor(life, this.randomFor('http')),

@@ -162,6 +162,7 @@ const OPEN_OPTIONS = knownOptions<VirtualActorsOptions>({
   openLogs: true,
   dataDir: true,
   isStandalone: true,
+  openTable: true,
   recovers: true,
   partitions: true,
   snapshotBytes: true,

@@ -22,7 +22,13 @@ import {
   valueIn,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { describeLoss, inspectActors, inspectState, memoryState } from '../../store/index.ts';
+import {
+  type ActorTable,
+  describeLoss,
+  inspectActors,
+  inspectState,
+  memoryState,
+} from '../../store/index.ts';
 import type { VirtualSettings } from '../node-options.ts';
 import { ISOLATED } from '../readiness.ts';
 import type { Cluster } from './open-cluster.ts';
@@ -54,6 +60,7 @@ export interface NodeVirtualParts {
   readonly admitGrowth?: ((key: string, bytes: number) => Result<void>) | undefined;
   readonly halted: () => SkeinError | undefined;
   readonly snapshotBytes?: number | undefined;
+  readonly openTable?: (() => ActorTable) | undefined;
   readonly onTurn?: TurnObserver | undefined;
   readonly publishesFailures?: () => boolean;
   readonly sendToRuns?: (payload: unknown) => Promise<Result<void>>;
@@ -114,6 +121,7 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     activeMiB: settings.activeMiB,
     partitions: settings.partitions,
     snapshotBytes: parts.snapshotBytes,
+    openTable: parts.openTable,
     dataDir: dataDir === 'memory' ? undefined : dataDir,
     clusterId: cluster?.id,
     isStandalone: cluster === undefined,

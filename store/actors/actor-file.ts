@@ -60,7 +60,7 @@ export interface ActorFileOptions {
 /** Opens the file, creating it if necessary. Fails with JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE or DATA_TOO_NEW. */
 export function openActorTable({ file, mode, onRecovered }: ActorFileOptions): Result<ActorTable> {
   try {
-    if (file === undefined) return success(new ActorTable(memoryDatabase(), 'memory'));
+    if (file === undefined) return success(new ActorTable(memoryActorDatabase(), 'memory'));
     finishReplacement(file);
     const reason = damageOf(file, { isThorough: mode === 'keep-readable' });
     if (reason !== undefined) {
@@ -116,7 +116,8 @@ export function damageOf(
 const hasValidChecksum = ({ key, field, value, checksum }: Record<string, unknown>): boolean =>
   checksumOf(String(key), String(field), value as string | null) === checksum;
 
-function memoryDatabase(): DatabaseSync {
+/** Returns an empty database in memory, with the tables of an actor file. */
+export function memoryActorDatabase(): DatabaseSync {
   const database = new DatabaseSync(':memory:');
   for (const statement of Object.values(ACTOR_SCHEMA.tables)) database.exec(statement);
   return database;

@@ -34,6 +34,8 @@ export interface ActorStorageOptions {
   readonly dataDir?: string | undefined;
   /** The node is in no cluster, so its own copy is the only one, and it opens no shared state. */
   readonly isStandalone?: boolean;
+  /** @internal Opens that copy in a simulation. */
+  readonly openTable?: (() => ActorTable) | undefined;
   /** Identifies the cluster, so that the files of another are never taken for a newer copy of its actors. */
   readonly clusterId?: string | undefined;
   /** Quarantines a damaged file and keeps its readable part. */
@@ -73,9 +75,8 @@ export function openPlacement(options: PlacementOptions): Promise<Result<OpenedP
   return resultOf(async () => {
     if (!options.isStandalone) return openClustered(options);
     const { system, ports } = options;
-    return {
-      placement: localPlacement({ node: system.node, table: await openOwnTable(options), ports }),
-    };
+    const table = options.openTable?.() ?? (await openOwnTable(options));
+    return { placement: localPlacement({ node: system.node, table, ports }) };
   });
 }
 

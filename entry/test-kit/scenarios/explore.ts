@@ -16,7 +16,7 @@ import { limitConcurrency, valueIn } from '../../../contracts/index.ts';
 import { ignoreGuestRejections } from '../workflows/vm-sandbox.ts';
 import { BUILT_IN, type Violation } from './execution.ts';
 import { faultsWithoutEffect } from './hits.ts';
-import { DEFAULT_CLIENTS, DEFAULT_FOR_MS, planOf } from './plan.ts';
+import { DEFAULT_CLIENTS, DEFAULT_FOR_MS, needsCluster, planOf } from './plan.ts';
 import type { ScenarioFailure, ScenarioReport } from './report.ts';
 import { faultPhaseMs } from './scenario.ts';
 import type { PreparedScenario } from './simulation/prepared.ts';
@@ -62,7 +62,7 @@ export function settingsOf(scenario: Scenario, given: Overrides, seed: number): 
   const drawn = plan.world?.nodes && nodesOf(plan, seededRandom(seed).fork('nodes'));
   return {
     plan,
-    nodes: given.nodes ?? drawn ?? scenario.nodes ?? 1,
+    nodes: given.nodes ?? drawn ?? scenario.nodes ?? (needsCluster(plan) ? 3 : 1),
     threads: given.threads ?? plan.world?.threads ?? 1,
     forMs:
       given.forMs ?? (scenario.for === undefined ? DEFAULT_FOR_MS : faultPhaseMs(scenario.for)),

@@ -56,6 +56,13 @@ export function planOf(faults: Scenario['faults']): Result<FaultPlan> {
   return readFaultPlan(JSON.stringify(plan), 'the scenario');
 }
 
+/** Returns whether a plan has a fault of the nodes' network, shared state or disks. */
+export const needsCluster = ({ faults = [], draw }: FaultPlan): boolean =>
+  [...faults.map(({ fault }) => fault), ...(draw?.faults ?? [])].some((name) => {
+    const { scopes, isProcessFault, target } = FAULTS[name] ?? {};
+    return !scopes && !isProcessFault && target !== 'thread' && name !== 'noop';
+  });
+
 /** Fails with FAULT_PLAN_INVALID if the plan aims at something that the application lacks. */
 export function checkScopes({ faults = [] }: FaultPlan, names: ScopeNames): Result<void> {
   for (const [at, planned] of faults.entries())

@@ -69,6 +69,6 @@ export interface Scenario<Workflows = Workflow> {
   readonly faults?: readonly (string | PlannedFault)[];
   /** How long faults are injected. Default: 30 s. */
   readonly for?: Duration;
-  /** The number of simulated nodes. Default: 1. */
+  /** The number of simulated nodes. Default: 1, or 3 if a fault acts on the network, the shared state or a disk. */
   readonly nodes?: number;
 }

@@ -23,6 +23,8 @@ export interface ClusterParts extends VmHostParts {
   readonly random: Random;
   readonly nodeIds: readonly NodeId[];
   readonly threads: number;
+  /** The only node is in no cluster. */
+  readonly isStandalone: boolean;
   readonly builtIns: readonly SkillPackage[];
   readonly log: (node: NodeId) => Log;
   readonly onActivation: (activation: Omit<Activation, 'instance'>) => void;
@@ -50,7 +52,7 @@ export function scenarioFleet(parts: ClusterParts): Fleet<NodeProcess> {
 }
 
 function boot(machine: Machine, parts: ClusterParts): NodeProcess {
-  const { own, code, threads, builtIns, log, onActivation, onServiceHit } = parts;
+  const { own, code, threads, isStandalone, builtIns, log, onActivation, onServiceHit } = parts;
   const process = new NodeProcess(machine);
   const sandbox = vmSandbox({
     compile: ({ source }) => code.scriptOf({ source, entry: 'workflow' }),
@@ -66,8 +68,7 @@ function boot(machine: Machine, parts: ClusterParts): NodeProcess {
           threads,
           warmHosts: 0,
           sandbox: { level: 'process' },
-          cluster: { name: CLUSTER },
-          virtual: VIRTUAL,
+          ...(!isStandalone && { cluster: { name: CLUSTER }, virtual: VIRTUAL }),
         },
         {
           ...ports,

@@ -22,7 +22,7 @@ import {
 import type { Ending, RunFrame } from '../../../../sandbox/index.ts';
 import { BUILT_IN, Execution, type Violation } from '../execution.ts';
 import { hitName } from '../hits.ts';
-import { checkScopes, scenarioSchedule, tenantsOf } from '../plan.ts';
+import { checkScopes, needsCluster, scenarioSchedule, tenantsOf } from '../plan.ts';
 import { definedNames } from '../releases.ts';
 import { checkCode } from '../scenario.ts';
 import { shown, Timeline } from '../timeline.ts';
@@ -114,6 +114,7 @@ class SeedSimulation {
       random: this.#random,
       nodeIds: this.#nodeIds,
       threads: options.threads,
+      isStandalone: options.nodes === 1 && !needsCluster(options.plan),
       code: prepared.code,
       builtIns: prepared.builtIns,
       log: (node) => this.#logOf(node),
