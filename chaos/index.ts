@@ -9,10 +9,12 @@ export { FAULTS } from './faults/fault-table.ts';
 export { type LiveNode, plannedId } from './live/environment.ts';
 export {
   Experiment,
+  liveLayout,
   liveSchedule,
   scenarioOnly,
   simulatedOnly,
 } from './live/experiment.ts';
+export { COUNTERS, missedFaults } from './live/missed-faults.ts';
 export {
   alertsIn,
   attributesOf,

@@ -27,6 +27,7 @@ const ENTRIES = [
   'actors/verification/verifier-worker.ts',
   'cluster/membership/gossip-thread.ts',
   'chaos/sweep/sweep-thread.ts',
+  'cli/chaos/scenario-thread.ts',
   'ops/node-operations.ts',
   'runs/code/compile-thread.ts',
   'skills/deployments/build-process.ts',

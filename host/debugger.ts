@@ -36,9 +36,7 @@ export async function stopAt(
   { file, line }: { readonly file: string; readonly line: number },
   tell: (address: string) => void,
 ): Promise<() => Promise<void>> {
-  if (!inspector.url()) inspector.open(0, '127.0.0.1');
-  tell(new URL(inspector.url() ?? '').host);
-  inspector.waitForDebugger();
+  awaitDebugger(tell);
   const workerData = {
     lineNumber: line - 1,
     url: isAbsolute(file) ? pathToFileURL(file).href : file,
@@ -49,4 +47,22 @@ export async function stopAt(
     await worker.terminate();
     inspector.close();
   };
+}
+
+/**
+ * Opens the inspector on loopback, passes its address to `tell`, waits for a debugger, and then pauses, so
+ * that breakpoints can be set in the scripts that are loaded.
+ * @returns a function that closes the inspector
+ */
+export function pauseForDebugger(tell: (address: string) => void): () => void {
+  awaitDebugger(tell);
+  // biome-ignore lint/suspicious/noDebugger: Set breakpoints in your own files now, and then continue.
+  debugger;
+  return () => inspector.close();
+}
+
+function awaitDebugger(tell: (address: string) => void): void {
+  if (!inspector.url()) inspector.open(0, '127.0.0.1');
+  tell(new URL(inspector.url() ?? '').host);
+  inspector.waitForDebugger();
 }

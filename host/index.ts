@@ -8,7 +8,7 @@ import { realRandom } from './random.ts';
 import { realTimers } from './timers.ts';
 
 export { connectToAny } from './connect-to-any.ts';
-export { isInspected, letBreakpointsBind, stopAt } from './debugger.ts';
+export { isInspected, letBreakpointsBind, pauseForDebugger, stopAt } from './debugger.ts';
 export { dyingWithParent } from './die-with-parent.ts';
 export { DriftingClock } from './drifting-clock.ts';
 export { withEsbuild } from './esbuild.ts';
@@ -95,6 +95,7 @@ export const realPorts: Ports = { clock: realClock, timers: realTimers, random: 
 export { type AsyncContext, bindContext, captureContext, inEmptyContext } from './async-context.ts';
 export { ConfigReloader, FileChanges } from './config-reloader.ts';
 export { fingerprintOf } from './fingerprint.ts';
+export { getText } from './get-text.ts';
 export { callKubo } from './kubo.ts';
 export { defaultHostMemoryMiB, type Machine, readMachine } from './machine.ts';
 export { moduleBeside, programBeside } from './module-beside.ts';

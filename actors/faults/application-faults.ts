@@ -74,13 +74,21 @@ export class ApplicationFaults {
     return () => void this.#watchers.delete(onChange);
   }
 
-  /** Returns the faults of one name that affect a call, after drawing their `share`. */
-  draw(name: ApplicationFault['fault'], work: FaultScope): readonly ApplicationFault[] {
+  /**
+   * Returns the faults of one name that affect a call, after drawing their `share`. In a simulation, the draw
+   * for a named `attempt` does not depend on other calls, so shrinking can remove those.
+   */
+  draw(
+    name: ApplicationFault['fault'],
+    work: FaultScope,
+    attempt?: string,
+  ): readonly ApplicationFault[] {
+    const { random } = this.ports;
+    const next = (share: number): number =>
+      (attempt === undefined ? random : random.fork(`${attempt}/${name}/${share}`)).next();
     return this.#active.filter(
       ({ fault, scope, share = 1 }) =>
-        fault === name &&
-        isInScope(scope, work) &&
-        (share === 1 || this.ports.random.next() < share),
+        fault === name && isInScope(scope, work) && (share === 1 || next(share) < share),
     );
   }
 

@@ -8,6 +8,7 @@ export {
   prepareExperiment,
 } from './prepare-experiment.ts';
 export {
+  type ExperimentOptions,
   readReport,
   reportName,
   reportsIn,

@@ -4,6 +4,7 @@
  */
 import {
   FAULTS,
+  type FaultEvent,
   type FaultPlan,
   type LiveNode,
   liveSchedule,
@@ -74,6 +75,8 @@ export interface PreparedExperiment {
   readonly plan: FaultPlan;
   readonly seed: number;
   readonly forMs: number;
+  /** Replaces the schedule that the plan and the seed give. */
+  readonly schedule?: readonly FaultEvent[];
   readonly nodes: readonly LiveNode[];
   readonly natsPid: () => number | undefined;
   /** Fault injection is disabled on these nodes until an operator enables it again. */

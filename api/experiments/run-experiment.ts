@@ -177,7 +177,7 @@ const REPORTS_MAX = 20;
 /** Returns the name of an experiment's report folder. */
 export function reportName(profile: string, startedAtMs: number): string {
   const time = new Date(startedAtMs).toISOString().slice(0, 19).replaceAll(':', '-');
-  const name = (profile.split('/').at(-1) ?? '').replace(/\.ya?ml$/, '');
+  const name = (profile.split('/').at(-1) ?? '').replace(/\.ya?ml$|(\.scenario)?\.[cm]?[jt]s$/, '');
   return `${time}-${name}`;
 }
 
@@ -191,12 +191,14 @@ export interface StoredExperiment {
 /** Builds the commands that reproduce an experiment. `typed` holds the load's flags. */
 const reproduceCommands =
   (
-    { profile, definition, target, figures }: ExperimentRequest,
+    { profile, definition, target, figures, hasScenario }: ExperimentRequest,
     { seed, forMs, nodes }: PreparedExperiment,
     typed = '',
   ) =>
   (planFile: string): readonly string[] => {
     const plan = (definition ?? target ?? figures) === undefined ? profile : planFile;
+    // The stored plan names the tenants of this one experiment, so `typed` has the whole request.
+    if (hasScenario) return [`npx skein chaos run --seed ${seed} --for ${forMs}ms${typed}`];
     const threads = (nodes[0]?.threads.length ?? 1) - 1;
     const live = `npx skein chaos run ${plan} --seed ${seed} --for ${forMs}ms${typed}`;
     // The simulator spares no node, so it would choose other targets.

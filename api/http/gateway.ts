@@ -12,18 +12,28 @@ export interface GatewayOptions
   > {
   /** A further key, for the program that embeds the node. */
   readonly ownKey?: string | undefined;
+  /** Further keys of that program, each with its own tenant and rights. */
+  readonly ownCallers?: ReadonlyMap<string, Caller>;
   /** Reports a problem that the operator must fix. The server keeps running. */
   readonly warn: (message: string) => void;
 }
 
 const OWN_CALLER: Caller = { id: '00000000', name: 'app', role: 'admin', tenant: DEFAULT_TENANT };
 
-function withOwnKey(keys: ApiKeys, ownKey: string): HttpServerOptions['keys'] {
-  const digest = hash('sha256', ownKey, 'buffer');
+function withOwnKeys(
+  keys: ApiKeys,
+  callers: ReadonlyMap<string, Caller>,
+): HttpServerOptions['keys'] {
+  const own = [...callers].map(([key, caller]) => ({
+    digest: hash('sha256', key, 'buffer'),
+    caller,
+  }));
   return {
     list: () => keys.list(),
-    callerOf: (key) =>
-      timingSafeEqual(hash('sha256', key, 'buffer'), digest) ? OWN_CALLER : keys.callerOf(key),
+    callerOf: (key) => {
+      const given = hash('sha256', key, 'buffer');
+      return own.find(({ digest }) => timingSafeEqual(given, digest))?.caller ?? keys.callerOf(key);
+    },
   };
 }
 
@@ -31,6 +41,7 @@ function withOwnKey(keys: ApiKeys, ownKey: string): HttpServerOptions['keys'] {
 export async function startGateway({
   warn,
   ownKey,
+  ownCallers = new Map(ownKey ? [[ownKey, OWN_CALLER]] : []),
   ...options
 }: GatewayOptions): Promise<Result<HttpServer & { readonly hasKeys: boolean }>> {
   const keys = new ApiKeys(options.dataDir, realPorts, ({ message }) =>
@@ -40,7 +51,7 @@ export async function startGateway({
   if (!known.ok) return known;
   const started = await startHttpServer({
     ...options,
-    keys: ownKey ? withOwnKey(keys, ownKey) : keys,
+    keys: ownCallers.size > 0 ? withOwnKeys(keys, ownCallers) : keys,
     ports: realPorts,
     version: VERSION,
     onTrouble: ({ message }) =>

@@ -21,7 +21,7 @@ import { seededRandom } from '../environment/index.ts';
 import { FAULTS } from '../faults/fault-table.ts';
 import type { FaultPlan } from '../plans/fault-plan.ts';
 import { runSchedule } from '../plans/fault-runner.ts';
-import { type FaultEvent, scheduleWith } from '../plans/fault-schedule.ts';
+import { type FaultEvent, type Layout, scheduleWith } from '../plans/fault-schedule.ts';
 import { ApplicationWork, type ApplicationWorkParts } from './application-work.ts';
 import { BlastRadius } from './blast-radius.ts';
 import {
@@ -52,6 +52,8 @@ export interface ExperimentParts
 export interface ExperimentOptions {
   readonly plan: FaultPlan;
   readonly seed: number;
+  /** Replaces the schedule that the plan and the seed give. A scenario adds scopes to that. */
+  readonly schedule?: readonly FaultEvent[] | undefined;
   /** The length of the fault phase. */
   readonly forMs: number;
   /**
@@ -97,22 +99,29 @@ export const scenarioOnly = (plan: FaultPlan): readonly string[] =>
  * same one, unless a node is spared as the entry point.
  */
 export function liveSchedule(
-  { plan, seed, forMs }: Pick<ExperimentOptions, 'plan' | 'seed' | 'forMs'>,
+  { plan, seed, forMs, schedule }: Omit<ExperimentOptions, 'rate'>,
   nodes: readonly Pick<LiveNode, 'threads' | 'isEntryPoint'>[],
 ): readonly FaultEvent[] {
+  return schedule ?? scheduleWith(plan, liveLayout(nodes, forMs), seed);
+}
+
+/** Returns the targets that a schedule can choose among these nodes. */
+export function liveLayout(
+  nodes: readonly Pick<LiveNode, 'threads' | 'isEntryPoint'>[],
+  forMs: number,
+): Layout {
   // Machines differ in their number of threads, so only those that every node has are drawn.
   const isOnAll = (name: ThreadName): boolean => nodes.every((node) => node.threads.includes(name));
   const threads = [
     MAIN_THREAD,
     ...(nodes[0]?.threads ?? []).filter((name) => name !== MAIN_THREAD && isOnAll(name)),
   ];
-  const layout = {
+  return {
     nodeIds: nodes.map((_node, at) => plannedId(at)),
     spared: nodes.flatMap(({ isEntryPoint }, at) => (isEntryPoint ? plannedId(at) : [])),
     threads: threads as readonly ThreadName[],
     forMs,
   };
-  return scheduleWith(plan, layout, seed);
 }
 
 const OUTCOME_TEXT = { failed: 'failed', unknown: 'has an unknown outcome' } as const;
@@ -242,6 +251,7 @@ export class Experiment {
       recoveredAfterMs === null
         ? `the cluster did not recover within ${this.#healMs / 1_000} s: ${this.#lastProblem} (run skein status to check the nodes)`
         : undefined;
+    if (scenario) progress("waiting for the scenario's work, and checking its invariants");
     const findings = await scenario?.finish();
     this.#isQuiet = true;
     await within(this.#parts.timers, FOUND_MS, Promise.all(this.#open));

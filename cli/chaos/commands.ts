@@ -7,10 +7,14 @@ import type { ChaosOptions, ChaosStopOptions } from './options.ts';
 import type { ChaosReportOptions } from './reports.ts';
 import type { ReplayOptions, ShrinkOptions, SimOptions } from './sim.ts';
 
+const SCENARIO = 'scenario file with your application, its load and its invariants';
+
 export function addChaosCommands(program: CliCommand): void {
   addExperiments(program);
   addSimulator(program);
 }
+
+const namesIn = (text: string): readonly string[] => (text === 'none' ? [] : text.split(','));
 
 function addExperiments(program: CliCommand): void {
   const module = () => import('./experiments.ts');
@@ -19,14 +23,9 @@ function addExperiments(program: CliCommand): void {
     .helpGroup(HELP_GROUPS.chaos)
     .remote()
     .example('skein chaos run disk-full --target n2');
-  const profile = () =>
-    new Argument(
-      '<profile>',
-      'fault plan file, built-in profile, or single fault such as disk-full',
-    );
+  const profile = 'fault plan file, built-in profile, or single fault such as disk-full';
   const experiment = (command: CliCommand): CliCommand =>
     command
-      .addArgument(profile())
       .option(
         '--target <name>',
         'target of a single fault: n2, n2/t1, n1>n2, or a scope such as tool=charge,tenant=acme (default: random)',
@@ -48,15 +47,18 @@ function addExperiments(program: CliCommand): void {
   experiment(
     chaos
       .add('check', 'Show the fault schedule without injecting anything')
-      .example('skein chaos check disk-full --target n2'),
+      .example('skein chaos check disk-full --target n2')
+      .argument('<profile>', profile),
   ).handle(async (options: ChaosOptions, plan: string) =>
     (await module()).chaosCheckCommand(plan, options),
   );
   experiment(
     chaos
       .add('run', 'Inject faults under load and write a report')
-      .example('skein chaos run disk-full --target n2 --for 1m'),
+      .example('skein chaos run disk-full --target n2 --for 1m')
+      .argument('[profile]', `${profile} (default: the faults of --scenario)`),
   )
+    .option('--scenario <file>', SCENARIO)
     .option('--run <target>', 'workload: a plan or skill, as for skein run', 'hello')
     .option('--input <json>', 'input of the workload, as JSON or @file')
     .option('--expect <json>', 'expected result; any other result counts as a failure')
@@ -67,8 +69,11 @@ function addExperiments(program: CliCommand): void {
       5,
     )
     .option('--yes', 'skip the confirmation prompt')
-    .handle(async (options: ChaosOptions, plan: string) =>
-      (await module()).chaosRunCommand(plan, options),
+    .notWith('--scenario', ['--run', '--input', '--expect', '--rate'])
+    .handle(async (options: ChaosOptions, plan: string | undefined) =>
+      options.scenario === undefined
+        ? (await module()).chaosRunCommand(plan, options)
+        : (await import('./scenario-live.ts')).runScenarioLive(options.scenario, plan, options),
     );
   chaos
     .add('stop', 'Remove all faults now and block new ones')
@@ -89,15 +94,17 @@ function addExperiments(program: CliCommand): void {
 
 function addSimulator(program: CliCommand): void {
   const simulator = () => import('./sim.ts');
+  const scenarios = () => import('./scenario-sim.ts');
   const sim = program
     .add('sim', 'Run deterministic cluster simulations in virtual time')
     .helpGroup(HELP_GROUPS.chaos)
     .example('skein sim --seeds 1..500 --jobs 4');
   const withSimulationFlags = (command: CliCommand): CliCommand =>
     command
+      .option('--scenario <file>', SCENARIO)
       .option(
         '--nodes <n>',
-        'number of nodes, 1 to 1000 (default: from the profile, or 3)',
+        'number of nodes, 1 to 1000 (default: from the profile or the scenario, or 3)',
         wholeNumber(1, 1_000),
       )
       .option(
@@ -110,9 +117,7 @@ function addSimulator(program: CliCommand): void {
           .default(30_000, '30s')
           .argParser(timeSpan),
       )
-      .option('--faults <names>', 'comma-separated faults to use, or none', (text) =>
-        text === 'none' ? [] : text.split(','),
-      )
+      .option('--faults <names>', 'comma-separated faults to use, or none', namesIn)
       .option(
         '--profile <file>',
         'fault plan file, built-in profile, or single fault (default: random)',
@@ -138,17 +143,25 @@ function addSimulator(program: CliCommand): void {
     )
     .option('--list', 'list the available faults', false)
     .notWith('--list', ['--nodes', '--threads', '--for', '--faults', '--profile'], 'warn')
-    .notWith('--list', ['--seeds', '--twice', '--fail-fast', '--jobs'], 'warn')
-    .handle(async (options: SimOptions) => (await simulator()).simCommand(options));
+    .notWith('--list', ['--seeds', '--twice', '--fail-fast', '--jobs', '--scenario'], 'warn')
+    .handle(async (options: SimOptions) =>
+      options.scenario === undefined || options.list
+        ? (await simulator()).simCommand(options)
+        : (await scenarios()).sweepScenario(options.scenario, options),
+    );
   withSimulationFlags(
     sim.add('replay', 'Replay one seed').example('skein sim replay 42 --until-violation --trace'),
   )
     .addArgument(seed())
-    .option('--trace', 'print every event', false)
+    .option('--trace', "print every event; with --scenario, add the nodes' log lines", false)
     .option('--until-violation', 'stop printing events at the first violation', false)
-    .onlyWith('--trace', ['--until-violation'], 'warn')
+    .option('--only <parts>', 'faults and clients that shrinking has kept, such as f2,c7', namesIn)
+    .option('--inspect', 'wait for a debugger, and pause before the scenario starts')
+    .onlyWith('--scenario', ['--only', '--inspect'])
     .handle(async (options: ReplayOptions, seed: number) =>
-      (await simulator()).replayCommand(seed, options),
+      options.scenario === undefined
+        ? (await simulator()).replayCommand(seed, options)
+        : (await scenarios()).replayScenario(options.scenario, seed, options),
     );
   withSimulationFlags(
     sim
@@ -157,7 +170,10 @@ function addSimulator(program: CliCommand): void {
   )
     .addArgument(seed())
     .option('--out <file>', 'write the result as a fault plan')
+    .notWith('--scenario', ['--out'])
     .handle(async (options: ShrinkOptions, seed: number) =>
-      (await simulator()).shrinkCommand(seed, options),
+      options.scenario === undefined
+        ? (await simulator()).shrinkCommand(seed, options)
+        : (await scenarios()).shrinkScenario(options.scenario, seed, options),
     );
 }

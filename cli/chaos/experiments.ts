@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import {
+  type ExperimentOptions,
   type FaultProfile,
   faultProfiles,
   type PreparedExperiment,
@@ -15,7 +16,7 @@ import {
   stopFaults,
 } from '../../api/experiments/index.ts';
 import { describeEvent, liveSchedule, plannedId, targetIn } from '../../chaos/index.ts';
-import { failure, type Result, success } from '../../contracts/index.ts';
+import { failure, type Result, resultOf, success, valueIn } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { nodeDirsIn } from '../../runtime/data-directory/index.ts';
 import { readInput } from '../shared/input.ts';
@@ -34,7 +35,14 @@ import { printTable, timedLine } from '../shared/table.ts';
 import { warnIfTyped } from '../shared/unused-flags.ts';
 import { userName } from '../shared/user-name.ts';
 import type { ChaosOptions, ChaosStopOptions } from './options.ts';
-import { BLOCKED_NOTE, confirm, NOW_BLOCKED_NOTE, showSchedule, stopOnSignal } from './preview.ts';
+import {
+  BLOCKED_NOTE,
+  confirm,
+  NOW_BLOCKED_NOTE,
+  quoted,
+  showSchedule,
+  stopOnSignal,
+} from './preview.ts';
 import { checkRemotely, runRemotely, stopRemotely } from './remote.ts';
 import { outcomeOfReport, phaseStatistics, showOutcome } from './reports.ts';
 
@@ -84,44 +92,71 @@ export async function chaosListCommand({ json }: GlobalOptions): Promise<number>
   return 0;
 }
 
-export async function chaosRunCommand(profile: string, options: ChaosOptions): Promise<number> {
+export async function chaosRunCommand(
+  profile: string | undefined,
+  options: ChaosOptions,
+): Promise<number> {
+  if (profile === undefined) {
+    const expected = 'a profile or a fault (see skein chaos ls), or --scenario FILE';
+    const { error } = failure('ARGUMENT_INVALID', { argument: 'profile', found: 'none', expected });
+    return reportError(error, options.json);
+  }
   const workload = { run: '--run', input: '--input', expect: '--expect' };
   if (options.rate === 0) warnIfTyped(options, workload, 'with --rate 0, which starts no runs');
   const remote = remoteOf();
   if (remote) return runRemotely(remote, profile, options);
-  const { json, for: forMs, rate } = options;
-  const wanted = { ...options, profile, forMs, figures: options.with };
-  const ready = await prepareExperiment(options.data, wanted);
-  if (!ready.ok) return reportError(ready.error, json);
+  const done = await resultOf(async () => {
+    const wanted = { ...options, profile, forMs: options.for, figures: options.with };
+    const ready = valueIn(await prepareExperiment(options.data, wanted));
+    const load = await loadOf(options, profile);
+    valueIn(await confirmExperiment(ready, options));
+    const stop = stopOnSignal('Press Ctrl-C again to exit now and let them expire.');
+    return conduct(options, { wanted, ready, load, stop });
+  });
+  if (!done.ok) return reportError(done.error, options.json);
+  return done.value.report.verdict === 'passed' ? 0 : 1;
+}
+
+/** @throws SkeinException if the workload or its input cannot be read. */
+export async function loadOf(
+  options: ChaosOptions,
+  profile: string,
+): Promise<ExperimentOptions['load']> {
   const { requestOf } = await import('../runs/run.ts');
-  const { input = options.run === 'hello' ? GREETING : undefined } = options;
-  const request = await requestOf(options.run, [], input, options.data);
-  if (!request.ok) return reportError(request.error, json);
-  const expected = await readInput(options.expect, '--expect');
-  if (!expected.ok) return reportError(expected.error, json);
-  if (json) for (const note of ready.value.notes) printNote(note);
-  else showReady(ready.value);
-  const agreed = await confirm(
-    ready.value.nodes.map(({ name }) => name),
+  const { rate, input = options.run === 'hello' ? GREETING : undefined } = options;
+  const request = valueIn(await requestOf(options.run, [], input, options.data));
+  const expected = valueIn(await readInput(options.expect, '--expect'));
+  const [name = 'plan'] = /[A-Za-z0-9][\w-]{0,60}/.exec(basename(profile)) ?? [];
+  return { run: { ...request, labels: { experiment: name } }, rate, expected };
+}
+
+/** Shows the schedule, and asks whether to inject it. */
+export function confirmExperiment(
+  ready: PreparedExperiment,
+  options: ChaosOptions,
+): Promise<Result<void>> {
+  if (options.json) for (const note of ready.notes) printNote(note);
+  else showReady(ready);
+  return confirm(
+    ready.nodes.map(({ name }) => name),
     options,
   );
-  if (!agreed.ok) return reportError(agreed.error, json);
-  const [name = 'plan'] = /[A-Za-z0-9][\w-]{0,60}/.exec(basename(profile)) ?? [];
-  const run = { ...request.value, labels: { experiment: name } };
-  const stop = stopOnSignal('Press Ctrl-C again to exit now and let them expire.');
+}
+
+/** Runs an experiment, and prints its progress and its outcome. */
+export async function conduct(
+  options: ChaosOptions,
+  parts: Pick<ExperimentOptions, 'wanted' | 'ready' | 'load' | 'stop' | 'scenario' | 'typed'>,
+): ReturnType<typeof runExperiment> {
+  const { json } = options;
   const startedMs = realPorts.clock.monotonicMs();
-  const tell = (text: string): void =>
-    printNote(timedLine(realPorts.clock.monotonicMs() - startedMs, text));
   const { report, folder } = await runExperiment({
-    name: reportName(profile, realPorts.clock.wallMs()),
+    name: reportName(parts.wanted.profile, realPorts.clock.wallMs()),
     dataDir: options.data,
-    wanted,
-    ready: ready.value,
-    load: { run, rate, expected: expected.value },
     typed: asTyped(options),
     by: userName(),
-    tell,
-    stop,
+    tell: (text) => printNote(timedLine(realPorts.clock.monotonicMs() - startedMs, text)),
+    ...parts,
   });
   if (json)
     printJson({
@@ -134,7 +169,7 @@ export async function chaosRunCommand(profile: string, options: ChaosOptions): P
   else showOutcome(outcomeOfReport(report));
   if (folder.ok) printNote(`Report: ${join(folder.value, 'report.md')} (with a chart next to it)`);
   else printNote(`warning: the report was not written: ${folder.error.message}`);
-  return report.verdict === 'passed' ? 0 : 1;
+  return { report, folder };
 }
 
 /**
@@ -162,9 +197,7 @@ function asTyped({ run, input, expect, rate, typed = [] }: ChaosOptions): string
   const given = { run, input, expect, rate };
   return Object.entries(given)
     .filter(([name]) => typed.includes(name))
-    .map(
-      ([name, value]) => ` --${name} ${/^[\w./@:-]+$/.test(String(value)) ? value : `'${value}'`}`,
-    )
+    .map(([name, value]) => ` --${name} ${quoted(String(value))}`)
     .join('');
 }
 

@@ -16,6 +16,8 @@ export interface ChaosOptions extends GlobalOptions {
   /** The expected result as JSON. A run with any other result counts as failed. */
   readonly expect?: string;
   readonly yes?: boolean;
+  /** The file of a scenario, which replaces the workload. */
+  readonly scenario?: string;
 }
 
 export interface ChaosStopOptions extends GlobalOptions {

@@ -54,3 +54,7 @@ export function stopOnSignal(advice: string): AbortSignal {
   });
   return stop.signal;
 }
+
+/** Quotes an argument for a shell, if it needs that. */
+export const quoted = (text: string): string =>
+  /^[\w./@:,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

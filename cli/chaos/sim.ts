@@ -32,6 +32,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
+import { warnIfTyped } from '../shared/unused-flags.ts';
 
 export interface SimulationFlags extends GlobalOptions {
   /** Nodes and threads default to the profile's values, or else to 3 and 1. */
@@ -42,6 +43,8 @@ export interface SimulationFlags extends GlobalOptions {
   readonly faults?: readonly string[];
   /** A fault plan file, or the name of a built-in profile. */
   readonly profile?: string;
+  /** The file of a scenario, which replaces the built-in workloads. */
+  readonly scenario?: string;
 }
 
 export interface SimOptions extends SimulationFlags {
@@ -84,9 +87,14 @@ export async function simCommand(options: SimOptions): Promise<number> {
 export interface ReplayOptions extends SimulationFlags {
   readonly trace: boolean;
   readonly untilViolation: boolean;
+  /** The faults and clients of a scenario that take part. Default: all. */
+  readonly only?: readonly string[];
+  readonly inspect?: boolean;
 }
 
 export async function replayCommand(seed: number, options: ReplayOptions): Promise<number> {
+  if (!options.trace)
+    warnIfTyped(options, { untilViolation: '--until-violation' }, 'without --trace');
   const simulation = await simulationOptionsOf(options);
   if (!simulation.ok) return reportError(simulation.error, options.json);
   const { lines, violations, seen, transitions, ...facts } = await simulate({
@@ -200,6 +208,18 @@ async function simulationOptionsOf({
   }
   const plan = profile === undefined ? success(undefined) : await loadProfile(profile, forMs);
   if (!plan.ok) return plan;
+  const { faults: planned = [], draw } = plan.value ?? {};
+  const names = [...(faults ?? []), ...planned.map(({ fault }) => fault), ...(draw?.faults ?? [])];
+  // The built-in workloads have no tools, replicas or clients.
+  const found = names.find((name) => FAULTS[name]?.scopes && FAULTS[name].target === 'cluster');
+  if (found !== undefined) {
+    const expected = `--scenario FILE, because ${found} acts on an application`;
+    return failure('ARGUMENT_INVALID', {
+      argument: faults ? 'faults' : 'profile',
+      found,
+      expected,
+    });
+  }
   return success({
     forMs,
     nodes,

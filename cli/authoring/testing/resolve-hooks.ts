@@ -1,5 +1,5 @@
 /**
- * Preloaded into an author's test process (`node --import`). It resolves the entry points
+ * Loaded before an author's tests or scenario. It resolves the entry points
  * of `skein` to the running installation, so that tests work in a folder
  * without `node_modules`.
  */
@@ -9,6 +9,8 @@ import { registerHooks } from 'node:module';
 const ENTRY_POINTS: Readonly<Record<string, string>> = {
   skein: 'index',
   'skein/actor': 'actor',
+  'skein/app': 'app',
+  'skein/client': 'client',
   'skein/plan': 'plan',
   'skein/skill': 'skill',
   'skein/testing': 'testing',

@@ -50,7 +50,7 @@ export class Execution implements ScenarioControls {
   /** The probes that could not be evaluated. */
   readonly skipped: string[] = [];
   /** The clients that have not finished. */
-  readonly waiting = new Set<string>();
+  readonly #waiting = new Set<string>();
   readonly #parts: ExecutionParts;
   readonly #tenants: readonly string[];
   readonly #apps: ObservedApps;
@@ -125,13 +125,20 @@ export class Execution implements ScenarioControls {
     if (this.#apps.requests + this.#toolCalls === 0)
       this.violate(BUILT_IN.observes, 'no request succeeded, and no tool was called');
     const { code, stage } = this.#parts;
+    this.#parts.timeline.isPaused = true;
     const patience = this.violations.length > 0 ? [] : [...RECHECKS_MS];
     for (const [name, invariant] of Object.entries(code.invariants)) {
       if (typeof invariant !== 'function' && !stage.probe) this.skipped.push(name);
-      this.waiting.add(`the invariant "${name}"`);
+      this.#waiting.add(`the invariant "${name}"`);
       await this.#check(name, invariant, patience);
-      this.waiting.clear();
+      this.#waiting.clear();
     }
+  }
+
+  /** Reports that `finish` has not returned in time. */
+  reportUnfinished(): void {
+    const waiting = [...this.#waiting].slice(0, 5).join(', ') || 'a deploy';
+    this.violate(BUILT_IN.finishes, `${waiting} did not finish`);
   }
 
   /** Disconnects the replicas. */
@@ -143,7 +150,7 @@ export class Execution implements ScenarioControls {
   violate(invariant: string, what: string): void {
     if (this.violations.length >= VIOLATIONS_MAX) return;
     this.violations.push({ invariant, what });
-    this.#parts.timeline.add('VIOLATION', `${invariant}: ${what.replaceAll(/\s+/g, ' ')}`);
+    this.#parts.timeline.violation(`${invariant}: ${what.replaceAll(/\s+/g, ' ')}`);
   }
 
   #appOf(who: string, tenant = this.#tenants[0] as string): ReturnType<ObservedApps['of']> {
@@ -159,13 +166,13 @@ export class Execution implements ScenarioControls {
     const name = `client ${number}`;
     const tenant = tenants[(number - 1) % tenants.length] as string;
     const client = { id: `${stage.idPrefix}${number}`, number, tenant };
-    this.waiting.add(name);
+    this.#waiting.add(name);
     try {
       await stage.enter(name, () => code.load(this.#appOf(name, tenant), client));
     } catch (thrown) {
       this.violate(BUILT_IN.load, `${name}: ${describeThrown(thrown)}`);
     }
-    this.waiting.delete(name);
+    this.#waiting.delete(name);
   }
 
   #track(work: Promise<unknown>): void {
@@ -202,11 +209,11 @@ export class Execution implements ScenarioControls {
     const { stage, timeline } = this.#parts;
     const { runId, attempt } = ctx;
     const call = `${tool}(${shown(input)})${attempt > 1 ? `, attempt ${attempt}` : ''}`;
-    const ended = timeline.begin(runId, call);
+    const ended = timeline.begin(runId, call, tool);
     this.#toolCalls++;
     this.#openCalls++;
     try {
-      const output = await stage.enter(`${ctx.idempotencyKey}/${this.#toolCalls}`, run);
+      const output = await stage.enter(`${ctx.idempotencyKey}/${attempt}`, run);
       ended(output === undefined ? 'returns' : `returns ${shown(output)}`);
       return output;
     } catch (thrown) {

@@ -7,16 +7,18 @@ import {
 } from '../../../chaos/environment/index.ts';
 import {
   describeEvent,
+  type FaultEvent,
   type FaultPlan,
   forEachSeed,
   minimize,
+  missedFaults,
   nodesOf,
 } from '../../../chaos/index.ts';
 import { limitConcurrency, valueIn } from '../../../contracts/index.ts';
+import { requireArgument } from '../expectation.ts';
 import { ignoreGuestRejections } from '../workflows/vm-sandbox.ts';
 import { BUILT_IN, type Violation } from './execution.ts';
-import { faultsWithoutEffect } from './hits.ts';
-import { DEFAULT_CLIENTS, DEFAULT_FOR_MS, needsCluster, planOf } from './plan.ts';
+import { DEFAULT_CLIENTS, DEFAULT_FOR_MS, needsCluster, nodesNamedIn, planOf } from './plan.ts';
 import type { ScenarioFailure, ScenarioReport } from './report.ts';
 import { faultPhaseMs } from './scenario.ts';
 import type { PreparedScenario } from './simulation/prepared.ts';
@@ -48,21 +50,29 @@ export interface ExploreOptions extends Overrides {
   readonly jobs?: number;
   /** Runs one seed. Default: on this thread. */
   readonly run?: (options: SeedOptions) => Promise<SeedOutcome>;
-  readonly onSeed?: (seeds: number, failed: readonly number[]) => void;
+  readonly onSeed?: (seeds: number, failed: number) => void;
   readonly onShrink?: (seed: number, parts: number) => void;
 }
 
 /** Shrinking ends after this many executions. */
 const SHRINK_RUNS_MAX = 400;
+const SINGLES_MAX = 50;
 const SHRUNK_MAX = 5;
 
 /** @throws SkeinException with FAULT_PLAN_INVALID. */
 export function settingsOf(scenario: Scenario, given: Overrides, seed: number): SimulationSettings {
   const plan = given.plan ?? valueIn(planOf(scenario.faults));
   const drawn = plan.world?.nodes && nodesOf(plan, seededRandom(seed).fork('nodes'));
+  const named = nodesNamedIn(plan);
+  const nodes =
+    given.nodes ?? drawn ?? scenario.nodes ?? Math.max(named, needsCluster(plan) ? 3 : 1);
+  requireArgument(nodes >= named, 'nodes', {
+    found: nodes,
+    expected: `at least ${named}, because a fault targets n-${named}`,
+  });
   return {
     plan,
-    nodes: given.nodes ?? drawn ?? scenario.nodes ?? (needsCluster(plan) ? 3 : 1),
+    nodes,
     threads: given.threads ?? plan.world?.threads ?? 1,
     forMs:
       given.forMs ?? (scenario.for === undefined ? DEFAULT_FOR_MS : faultPhaseMs(scenario.for)),
@@ -95,17 +105,20 @@ export async function explore(
   });
   const failed = new Map<number, Violation>();
   const [hits, reached, skipped] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const injected = new Map<string, FaultEvent>();
   let [seeds, virtualMs] = [0, 0];
   await forEachSeed(options, async (seed) => {
     const outcome = await run(optionsOf(seed));
     const differs = isTwice && (await run(optionsOf(seed))).hash !== outcome.hash;
     const violation = outcome.violations[0] ?? (differs ? UNREPEATABLE : undefined);
     if (violation) failed.set(seed, violation);
+    for (const event of outcome.schedule)
+      injected.set(JSON.stringify([event.fault, event.service, event.scope]), event);
     for (const hit of outcome.hits) hits.add(hit);
     for (const at of outcome.reached) reached.add(at);
     for (const name of outcome.skipped) skipped.add(name);
     virtualMs += outcome.virtualMs;
-    onSeed?.(++seeds, [...failed.keys()]);
+    onSeed?.(++seeds, failed.size);
     return violation === undefined;
   });
   const inOrder = [...failed].sort(([a], [b]) => a - b);
@@ -113,7 +126,10 @@ export async function explore(
   const failures: ScenarioFailure[] = [];
   for (const [[seed, violation] = [first, UNREPEATABLE]] of firsts.take(SHRUNK_MAX))
     failures.push(await shrink(optionsOf(seed), violation, { ...options, run }));
-  const noEffect = only || failed.size > 0 ? [] : faultsWithoutEffect(optionsOf(first).plan, hits);
+  const noEffect =
+    only || failed.size > 0
+      ? []
+      : faultsWithoutEffect(optionsOf(first).plan, [...injected.values()], hits);
   const sites = [...prepared.code.sites.values()];
   return {
     isPassed: failed.size === 0 && noEffect.length === 0,
@@ -131,12 +147,30 @@ export async function explore(
   };
 }
 
+/** A scenario whose fault has hit nothing in any seed has shown nothing about that fault. */
+function faultsWithoutEffect(
+  plan: FaultPlan,
+  injected: readonly FaultEvent[],
+  hits: ReadonlySet<string>,
+): readonly string[] {
+  const counters = Object.fromEntries(hits.values().map((name) => [name, 1]));
+  const names = new Set(injected.map(({ fault }) => fault));
+  const late = new Set(plan.faults?.map(({ fault }) => fault)).difference(names);
+  if (plan.draw && names.size === 0) late.add('any of the drawn faults');
+  return [
+    ...missedFaults(plan, injected, [counters]).map((fault) => `${fault} hit nothing in any seed`),
+    ...late
+      .values()
+      .map((fault) => `no seed injected ${fault}; simulate more seeds or a longer time`),
+  ];
+}
+
 const UNREPEATABLE: Violation = {
   invariant: BUILT_IN.isRepeatable,
   what: 'a second execution of the seed differs; create all state in setUp, and use no real I/O',
 };
 
-/** Removes faults, and then clients, for as long as the same invariant is violated. */
+/** Removes clients and faults for as long as the same invariant is violated. */
 export async function shrink(
   options: SeedOptions,
   violation: Violation,
@@ -151,19 +185,23 @@ export async function shrink(
     const [some, others] = [true, false].map((is) =>
       parts.filter((part) => part.startsWith(letter) === is),
     ) as [string[], string[]];
-    await minimize(some, async (candidate) => {
+    const stillFails = async (candidate: readonly string[]): Promise<boolean> => {
       const only = letter === 'f' ? [...candidate, ...others] : [...others, ...candidate];
       if (++runs > SHRINK_RUNS_MAX || !violationIn(await run({ ...options, only }))) return false;
       parts = only;
       onShrink?.(options.seed, parts.length);
       return true;
-    });
+    };
+    // Most violations need a single client, which halving can miss if the others affect its timing.
+    if (letter === 'c' && some.length > 2)
+      for (const client of some.slice(0, SINGLES_MAX)) if (await stillFails([client])) return;
+    await minimize(some, stillFails);
   };
-  // Removing a client changes the timing, after which further faults may be needless.
+  // Removing a fault changes the timing, after which further clients may be needless.
   for (let before = Infinity; violationIn(whole) && parts.length < before;) {
     before = parts.length;
-    await reduce('f');
     await reduce('c');
+    await reduce('f');
   }
   const smallest = await run({ ...options, only: parts, timeline: 'application' });
   const { invariant, what } = violationIn(smallest) ?? violation;

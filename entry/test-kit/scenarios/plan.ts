@@ -17,7 +17,8 @@ import {
   type Result,
   success,
 } from '../../../contracts/index.ts';
-import type { Scenario } from './types.ts';
+import { definedNames, type Release } from './releases.ts';
+import type { Scenario, ScenarioCode } from './types.ts';
 
 /** The names in an application at which a fault can be aimed. */
 export type ScopeNames = Readonly<Record<keyof FaultScope, readonly string[]>>;
@@ -44,8 +45,28 @@ const SWARM = { share: 0.5, everyMs: 1_500 };
 export const tenantsOf = ({ tenants }: Scenario): readonly string[] =>
   tenants ? Object.keys(tenants) : [DEFAULT_TENANT];
 
+export const namesIn = (
+  scenario: Scenario,
+  releases: readonly Release[],
+  { tools = {} }: ScenarioCode,
+): ScopeNames => ({
+  ...definedNames(releases),
+  tool: Object.keys(tools),
+  tenant: tenantsOf(scenario),
+});
+
+/** Returns the highest number of a node that a plan names. */
+export const nodesNamedIn = ({ faults = [] }: FaultPlan): number =>
+  Math.max(
+    0,
+    ...faults
+      .flatMap(({ target }) => (target && 'names' in target ? target.names : []))
+      .flatMap((name) => name.match(/(?<=n-)\d+/g) ?? [])
+      .map(Number),
+  );
+
 /** Returns the plan for a list of faults. Fails with FAULT_PLAN_INVALID. */
-export function planOf(faults: Scenario['faults']): Result<FaultPlan> {
+export function planOf(faults: Scenario['faults'], source = 'the scenario'): Result<FaultPlan> {
   const names = faults?.filter((each) => typeof each === 'string') ?? DEFAULT_FAULTS;
   const plan = {
     version: 1,
@@ -53,7 +74,7 @@ export function planOf(faults: Scenario['faults']): Result<FaultPlan> {
     faults: faults?.filter((each) => typeof each !== 'string') ?? [],
     ...(names.length > 0 && { draw: { faults: names, ...(faults ? {} : SWARM) } }),
   };
-  return readFaultPlan(JSON.stringify(plan), 'the scenario');
+  return readFaultPlan(JSON.stringify(plan), source);
 }
 
 /** Returns whether a plan has a fault of the nodes' network, shared state or disks. */

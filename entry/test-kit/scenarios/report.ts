@@ -1,5 +1,6 @@
 /** The result of simulating a scenario over some seeds, and its text. */
 import { counted } from '../../../contracts/index.ts';
+import { VIOLATION } from './timeline.ts';
 
 /** A violation, shrunk to the faults and clients that it needs. */
 export interface ScenarioFailure {
@@ -38,11 +39,18 @@ export interface ScenarioReport {
 
 const TIMELINE_LINES_MAX = 60;
 
+/** Returns a timeline up to its first violation. */
+export function untilViolation(timeline: readonly string[]): readonly string[] {
+  const at = timeline.findIndex((line) => line.includes(`  ${VIOLATION}  `));
+  return at < 0 ? timeline : timeline.slice(0, at + 1);
+}
+
 /** Describes a failure. The first line names the invariant. */
 export function describeFailure(failure: ScenarioFailure): readonly string[] {
-  const { seed, invariant, what, only, faults, shrunkFrom, timeline } = failure;
+  const { seed, invariant, what, only, faults, shrunkFrom } = failure;
   const sizeOf = (faults: number, clients: number): string =>
     `${counted(faults, 'fault')} and ${counted(clients, 'client')}`;
+  const timeline = untilViolation(failure.timeline);
   const omitted = timeline.length - TIMELINE_LINES_MAX;
   const details = [
     ...what.split('\n'),

@@ -5,6 +5,9 @@ import type { AroundTool, RunHandle } from '../../app.ts';
 import type { Tools } from '../../workflow.ts';
 import type { ScenarioApp, ScenarioProbe } from './types.ts';
 
+/** With two, the application keeps serving while one is killed or frozen. */
+export const REPLICAS = 2;
+
 /** The replicas of one release in one tenant. */
 export interface Installation {
   readonly app: Omit<ScenarioApp, 'tenant'>;

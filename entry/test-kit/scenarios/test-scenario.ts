@@ -66,8 +66,7 @@ export async function testScenario<Workflows = Workflow>(
     expected: "an array such as ['f2', 'c7'], together with one seed",
   });
   // Tests of skills and actors do not need a node, so it is loaded on first use.
-  const { explore } = await import('./explore.ts');
-  const { prepareScenario } = await import('./simulation/prepared.ts');
+  const { explore, prepareScenario } = await import('./index.ts');
   const prepared = await prepareScenario(changed);
   const report = await explore(prepared, { first, last, only, isToFirst: true });
   if (!report.isPassed) throw new ScenarioFailed(report);

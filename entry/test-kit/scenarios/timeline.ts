@@ -20,6 +20,9 @@ interface Entry {
   what: string;
 }
 
+/** Marks the line of a violation. */
+export const VIOLATION = 'VIOLATION';
+const SAME_LINE_MS = 1;
 const ENTRIES_MAX = 200_000;
 const VALUE_LENGTH_MAX = 100;
 const DAY_MS = 86_400_000;
@@ -36,6 +39,8 @@ export function shown(value: unknown): string {
 }
 
 export class Timeline {
+  /** Leaves out the requests with which the invariants read the outcome. */
+  isPaused = false;
   readonly #nowMs: () => number;
   readonly #entries: Entry[] = [];
   readonly #asides: Entry[] = [];
@@ -44,8 +49,14 @@ export class Timeline {
     this.#nowMs = nowMs;
   }
 
-  add(who: string, what: string): void {
-    if (this.#entries.length < ENTRIES_MAX) this.#entries.push({ atMs: this.#nowMs(), who, what });
+  add(who: string, what: string): Entry {
+    const entry = { atMs: this.#nowMs(), who, what };
+    if (!this.isPaused && this.#entries.length < ENTRIES_MAX) this.#entries.push(entry);
+    return entry;
+  }
+
+  violation(what: string): void {
+    this.#entries.push({ atMs: this.#nowMs(), who: VIOLATION, what });
   }
 
   /** Adds a line that the digest leaves out. */
@@ -57,13 +68,12 @@ export class Timeline {
     return hash('sha256', JSON.stringify(this.#entries));
   }
 
-  /** Adds the start of something, and returns the function that adds its end. An end at the same time shares the line. */
-  begin(who: string, what: string): (outcome: string) => void {
-    this.add(who, what);
-    const entry = this.#entries.at(-1) as Entry;
+  /** Adds the start of something, and returns the function that adds its end. A prompt end shares the line. */
+  begin(who: string, what: string, name: string): (outcome: string) => void {
+    const entry = this.add(who, what);
     return (outcome) => {
-      if (entry.atMs === this.#nowMs()) entry.what += ` ${outcome}`;
-      else this.add(who, `${what} ${outcome}`);
+      if (this.#nowMs() - entry.atMs < SAME_LINE_MS) entry.what += ` ${outcome}`;
+      else this.add(who, `${name} ${outcome}`);
     };
   }
 

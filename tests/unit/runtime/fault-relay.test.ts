@@ -8,6 +8,7 @@ import {
   simulatedTime,
 } from '../../../chaos/environment/index.ts';
 import { type NodeId, success } from '../../../contracts/index.ts';
+import { NO_FAULTS } from '../../../host/index.ts';
 import { FaultRelay } from '../../../runtime/services/fault-relay.ts';
 import {
   DatagramRequests,
@@ -37,7 +38,12 @@ function world() {
       self,
       life,
       threads: [],
-      faults: { block: execute('block'), injectIntoProcess: execute('process') },
+      faults: {
+        block: execute('block'),
+        injectIntoProcess: execute('process'),
+        inject: ({ faults }) => success(faults.application),
+        turns: { read: ({ scopes }) => scopes },
+      },
       operatorOf: (node) => (node === guest ? 'visitor' : OWN_OPERATOR),
     });
     const options = {
@@ -96,6 +102,19 @@ it('reaches a restarted node, which refuses a process fault for its previous inc
   });
   expect(restarted.executed).toEqual([]);
   expect(await a.send(B, crashOf(2))).toMatchObject({ ok: true });
+});
+
+it("carries an application's faults and the request for turns, with their scopes", async () => {
+  const { start } = world();
+  const [a] = [start(A), start(B)];
+  const scope = { actorKind: 'cart', tenant: 'acme' };
+  const application = [{ id: 0, fault: 'slow-calls', scope, delayMs: 100 }];
+  const faults = { ...NO_FAULTS, application, services: [{ status: 503, scope }] };
+  expect(await a.send(B, { kind: 'inject', request: { by: 'ada', faults } })).toEqual(
+    success(application),
+  );
+  const request = { experiment: 'one', scopes: [scope] };
+  expect(await a.send(B, { kind: 'turns', request })).toEqual(success([scope]));
 });
 
 it.each([

@@ -98,7 +98,8 @@ function withLatency(
         activate: async (activation) => {
           onActivation(activation);
           const report = await session.activate(activation);
-          await sleep(timers, random.next() * (activation.from === 0 ? LOAD_MS_MAX : 1));
+          const share = random.fork(`${activation.seed}/${activation.from}`).next();
+          await sleep(timers, share * (activation.from === 0 ? LOAD_MS_MAX : 1));
           return report;
         },
         close: session.close,

@@ -1,6 +1,7 @@
 /** Simulates one seed of a scenario. The same options give the same execution. */
 import { seededRandom } from '../../../../chaos/environment/index.ts';
 import {
+  COUNTERS,
   FAULTS,
   type FaultEvent,
   type FaultPlan,
@@ -11,6 +12,8 @@ import {
 } from '../../../../chaos/index.ts';
 import {
   type Activation,
+  applicationHitName,
+  DETAIL_PREFIX,
   type FaultScope,
   type Log,
   type NodeId,
@@ -20,10 +23,9 @@ import {
   valueIn,
 } from '../../../../contracts/index.ts';
 import type { Ending, RunFrame } from '../../../../sandbox/index.ts';
+import { requireArgument } from '../../expectation.ts';
 import { BUILT_IN, Execution, type Violation } from '../execution.ts';
-import { hitName } from '../hits.ts';
-import { checkScopes, needsCluster, scenarioSchedule, tenantsOf } from '../plan.ts';
-import { definedNames } from '../releases.ts';
+import { checkScopes, namesIn, needsCluster, scenarioSchedule } from '../plan.ts';
 import { checkCode } from '../scenario.ts';
 import { shown, Timeline } from '../timeline.ts';
 import { scenarioFleet } from './cluster.ts';
@@ -56,7 +58,7 @@ export interface SeedOutcome {
   /** The faults and clients that took part, as `only` names them. */
   readonly parts: readonly string[];
   readonly schedule: readonly FaultEvent[];
-  /** The faults that had an effect, by `hitName`. */
+  /** The faults that had an effect, by the names of their counters. */
   readonly hits: readonly string[];
   /** The places in the application's code that were reached. */
   readonly reached: readonly string[];
@@ -163,17 +165,18 @@ class SeedSimulation {
     const { timers, clock } = this.#own.time;
     const code = checkCode(await this.#own.enter('setUp', () => scenario.setUp()));
     this.#own.fetch = code.fetch;
-    const names = {
-      ...definedNames(releases),
-      tool: Object.keys(code.tools ?? {}),
-      tenant: tenantsOf(scenario),
-    };
+    const names = namesIn(scenario, releases, code);
     valueIn(checkScopes(plan, names));
     const layout = { nodeIds: this.#nodeIds, threads: threadNames(threads), forMs };
     const drawn = scenarioSchedule(plan, layout, seed, names);
     const [faultNumbers, clientNumbers] = [kept('f', drawn.length, only), kept('c', clients, only)];
+    const known = [...faultNumbers.map((n) => `f${n}`), ...clientNumbers.map((n) => `c${n}`)];
+    requireArgument(only?.every((part) => known.includes(part)) ?? true, 'only', {
+      found: only,
+      expected: `some of the ${drawn.length} faults and ${clients} clients of this seed, such as f1 and c1`,
+    });
     this.#schedule = faultNumbers.map((number) => drawn[number - 1] as FaultEvent);
-    this.#parts = [...faultNumbers.map((n) => `f${n}`), ...clientNumbers.map((n) => `c${n}`)];
+    this.#parts = known;
     const onHit = (fault: string, scope: FaultScope): void => this.#onHit(fault, scope);
     const parts = { scenario, code, stage: this.#stage, timeline: this.#timeline, onHit };
     const execution = new Execution(parts, clients);
@@ -186,11 +189,7 @@ class SeedSimulation {
     const faults = runSchedule(
       this.#schedule,
       environment,
-      (what) =>
-        this.#timeline.add(
-          'fault',
-          what.replace(/ at \d+ ms| of cluster|(?<=: )cluster(, )?/g, ''),
-        ),
+      (what) => this.#timeline.add('fault', withoutPlace(what)),
       (event) => this.#onInject(event),
     );
     const lastMs = Math.max(0, ...this.#schedule.map((event) => event.atMs + event.forMs));
@@ -201,16 +200,16 @@ class SeedSimulation {
   }
 
   /** A fault of the cluster itself has its effect at once. */
-  #onInject({ fault, scope, forMs }: FaultEvent): true {
+  #onInject({ fault, forMs }: FaultEvent): true {
     const { scopes } = FAULTS[fault] ?? {};
-    if (!scopes && !fault.endsWith('-services')) this.#onHit(fault, scope);
+    if (!scopes) this.#hits.add(COUNTERS[fault]?.[0] ?? applicationHitName(fault));
     if (!scopes || fault.endsWith('-replica') || fault === 'hanging-calls')
       this.#driver.disturbs(forMs);
     return true;
   }
 
   #onHit(fault: string, scope: FaultScope | undefined): void {
-    this.#hits.add(hitName(fault, scope));
+    this.#hits.add(applicationHitName(fault, scope));
   }
 
   #onReady({ node }: NodeProcess): void {
@@ -221,10 +220,8 @@ class SeedSimulation {
   }
 
   #onServiceHit(what: string): void {
-    const nowMs = this.#own.time.clock.wallMs() - (this.#zeroMs ?? 0);
-    this.#timeline.add('fault', what);
-    for (const { fault, scope, atMs } of this.#schedule)
-      if (fault.endsWith('-services') && atMs <= nowMs) this.#onHit(fault, scope);
+    if (!what.startsWith(DETAIL_PREFIX)) this.#timeline.add('fault', what);
+    this.#hits.add(what);
   }
 
   #onActivation({ inputs }: Omit<Activation, 'instance'>): void {
@@ -242,6 +239,7 @@ class SeedSimulation {
     const ended = this.#timeline.begin(
       `${kind}/${key}`,
       `${name}(${shown(cause.payload ?? undefined)})`,
+      name,
     );
     return (ending) => ended(outcomeOfTurn(ending));
   }
@@ -256,8 +254,7 @@ class SeedSimulation {
   #reportStall(): void {
     if (!this.#execution || this.#zeroMs === undefined)
       throw new Error('setUp or before did not finish, although nothing was left to wait for');
-    const waiting = [...this.#execution.waiting].slice(0, 5).join(', ') || 'a deploy';
-    this.#execution.violate(BUILT_IN.finishes, `${waiting} did not finish`);
+    this.#execution.reportUnfinished();
   }
 
   async #lines(): Promise<readonly string[]> {
@@ -272,6 +269,10 @@ const kept = (letter: string, count: number, only: SeedOptions['only']): readonl
   Array.from({ length: count }, (_, at) => at + 1).filter(
     (number) => only?.includes(`${letter}${number}`) ?? true,
   );
+
+/** The timeline has the time already, and the faults of an application have no target but their scope. */
+const withoutPlace = (note: string): string =>
+  note.replace(/ at \d+ ms| of cluster|(?<=: )cluster, |: cluster$/g, '');
 
 function outcomeOfTurn(ending: Ending): string {
   if (ending.kind === 'threw') return `throws ${ending.name}: ${ending.message}`;

@@ -16,13 +16,17 @@ import {
 } from '../../../../contracts/index.ts';
 import type { RunSummary } from '../../../../runs/index.ts';
 import { DEPLOYMENT, type Release } from '../releases.ts';
-import type { Installation, InstallOptions, OpenRun, Stage } from '../stage.ts';
+import {
+  type Installation,
+  type InstallOptions,
+  type OpenRun,
+  REPLICAS,
+  type Stage,
+} from '../stage.ts';
 import type { TimelineRun } from '../timeline.ts';
 import type { OwnCode } from './own-code.ts';
 import type { PreparedScenario } from './prepared.ts';
 
-/** With two, the application keeps serving while one is killed or frozen. */
-const REPLICAS = 2;
 const LISTED_MAX = 1_000;
 
 export class SimulatedStage implements Stage {
