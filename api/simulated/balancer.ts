@@ -23,6 +23,8 @@ const DOWN = failure('NODE_AWAY', { reason: 'the node is not running' });
 const SILENT = failure('NODE_AWAY', { reason: 'the node did not answer' });
 
 export class Balancer {
+  /** The number of open requests that have a timeout. */
+  awaited = 0;
   readonly #fleet: Fleet<NodeProcess>;
   readonly #time: SimulatedTime;
   readonly #random: Random;
@@ -43,9 +45,15 @@ export class Balancer {
   };
 
   /** Resolves to the answer of a request that is safe to repeat. Rejects with a `SkeinHttpError`. */
-  async send<T>(
+  send<T>(request: (node: SkeinNode) => Promise<Result<T>>, patience: Patience = {}): Promise<T> {
+    if (patience.timeoutMs === Number.POSITIVE_INFINITY) return this.#repeat(request, patience);
+    this.awaited++;
+    return this.#repeat(request, patience).finally(() => this.awaited--);
+  }
+
+  async #repeat<T>(
     request: (node: SkeinNode) => Promise<Result<T>>,
-    { timeoutMs = TIMEOUT_MS, attemptMs = ATTEMPT_MS }: Patience = {},
+    { timeoutMs = TIMEOUT_MS, attemptMs = ATTEMPT_MS }: Patience,
   ): Promise<T> {
     const { clock, timers } = this.#time;
     const untilMs = clock.monotonicMs() + timeoutMs;

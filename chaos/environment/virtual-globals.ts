@@ -5,6 +5,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { ChildProcess } from 'node:child_process';
 import nodeCrypto from 'node:crypto';
+import fsPromises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
 import timers from 'node:timers';
@@ -18,6 +19,8 @@ export interface Globals {
   readonly after: (delayMs: number, fire: () => void) => TimerHandle;
   readonly random: Random;
   readonly fetch: (request: Request) => Promise<Response>;
+  /** Stops virtual time until work on the thread pool has settled. */
+  readonly hold: (work: Promise<unknown>) => void;
   /** Throws, because `what` would leave the simulation. */
   readonly refuse: (what: string) => never;
 }
@@ -126,6 +129,13 @@ const REPLACEMENTS: readonly (readonly [owner: object, name: string, Replacement
   [ChildProcess.prototype, 'spawn', ({ refuse }) => refuse('started a process')],
 ];
 
+/** These finish on the thread pool, at a real time that must not become a virtual one. */
+const POOLED = [fsPromises, SubtleCrypto.prototype].flatMap((owner) =>
+  Object.entries(Object.getOwnPropertyDescriptors(owner)).flatMap(([name, { value }]) =>
+    typeof value === 'function' && name !== 'constructor' ? [[owner, name] as const] : [],
+  ),
+);
+
 /** Replaces the globals until the returned object is disposed of. */
 export function installVirtualGlobals(): Disposable {
   const undo = new DisposableStack();
@@ -140,6 +150,14 @@ export function installVirtualGlobals(): Disposable {
       apply: (real, self, args) => {
         const globals = current.getStore();
         return globals ? replacement(globals, ...args) : Reflect.apply(real, self, args);
+      },
+    });
+  for (const [owner, name] of POOLED)
+    replace(owner, name, {
+      apply: (real, self, args) => {
+        const result: unknown = Reflect.apply(real, self, args);
+        if (result instanceof Promise) current.getStore()?.hold(result);
+        return result;
       },
     });
   for (const owner of [globalThis, timers])

@@ -86,8 +86,9 @@ async function run(
       printNote(`warning: ${reasonOf(thrown)}`);
     });
     if (isKept)
-      for (const tenant of application.tenants)
-        printNote(`The runs are kept in a tenant. To delete it: skein tenants delete ${tenant}`);
+      printNote(
+        `The runs and actors are kept in ${tenants}. app.tenant(NAME).delete() erases them.`,
+      );
   }
 }
 

@@ -52,16 +52,16 @@ export default scenario<typeof orders>({
           for (const order of placed) {
             const due = shipped.has(order.id) ? priceOf(order) : 0;
             const cents = paid.get(order.id) ?? 0;
-            assert.equal(cents, due, `order ${order.id} has paid ${cents} cents instead of ${due}`);
+            assert.ok(cents === due, `order ${order.id} has paid ${cents} cents instead of ${due}`);
           }
         },
         'only shipped orders take stock': () =>
-          assert.ok(-stock === shipped.size, `${-stock} items left for ${shipped.size} shipments`),
+          assert.ok(-stock === shipped.size, `${-stock} items for ${shipped.size} shipments`),
         'a shipped order earns its points once': async (app) => {
           for (const order of placed) {
             const points = await app.actor<typeof loyalty>('loyalty', order.customer).call.points();
             const due = shipped.has(order.id) ? Math.floor(priceOf(order) / 100) : 0;
-            assert.equal(points, due, `${order.customer} has ${points} points instead of ${due}`);
+            assert.ok(points === due, `${order.customer} has ${points} points instead of ${due}`);
           }
         },
       },

@@ -73,8 +73,9 @@ export class Backoffs {
   /** A cancelled call is repeated only if it was cut off, to learn whether it took effect. */
   #retry(call: LiveCall): void {
     const { live, step, call: index } = call;
-    const { error } = this.#run.recordOf(step.id, index) ?? {};
-    const isInDoubt = error && (isLost(error) || (isOutage(error) && !isOutageBeforeEffect(error)));
+    const { error, lost = 0 } = this.#run.recordOf(step.id, index) ?? {};
+    const isCutOff = error && (isLost(error) || (isOutage(error) && !isOutageBeforeEffect(error)));
+    const isInDoubt = isCutOff || (call.isTool && lost > 0);
     if (!live.cancellation || (isInDoubt && !isLong(step))) this.#attempt(call);
     else this.#run.completeCall(live, index, { ok: false, error: live.cancellation });
   }

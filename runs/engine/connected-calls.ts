@@ -149,8 +149,9 @@ export class ConnectedCalls {
 
   #whyUnwanted(call: ConnectedCall): SkeinError | undefined {
     const { step, live, connected } = call;
-    const { error, effects } = this.#run.recordOf(step.id, call.call) ?? {};
-    if (live.cancellation && !isInDoubtAfterCancel(call, error, effects)) return live.cancellation;
+    const before: Partial<CallRecord> = this.#run.recordOf(step.id, call.call) ?? {};
+    if (live.cancellation && !isInDoubtAfterCancel(call, before, before.effects))
+      return live.cancellation;
     if (this.#tools.slots.isPrivate(connected.wanted))
       return refuseConnectedTool(connected.wanted.tool).error;
     return this.#run.nowMs >= (this.#deadlineOf(call) ?? Infinity) ? connected.unknown : undefined;

@@ -29,11 +29,11 @@ export class LimitedCalls {
   admit(call: LiveCall, dependency: Dependency, execute: (call: LiveCall) => void): void {
     const run = this.#run;
     const again = (): void => this.admit(call, dependency, execute);
-    const { state, error } = run.recordOf(call.step.id, call.call) ?? {};
+    const { state, error, lost } = run.recordOf(call.step.id, call.call) ?? {};
     const request = { call, dependency, slots: this.#slots };
     const reason = this.#permits.check(request, this.#waits.notifier(call, again));
     const hasWaited = state === 'waiting';
-    const isUnwanted = !isInDoubtAfterCancel(call, error, call.skill.manifest.effects);
+    const isUnwanted = !isInDoubtAfterCancel(call, { error, lost }, call.skill.manifest.effects);
     const cancellation = (reason || hasWaited) && isUnwanted && call.live.cancellation;
     if (reason || cancellation || (hasWaited && run.isResting)) {
       this.#waits.forTool(call, reason ?? 'checking', null, again);

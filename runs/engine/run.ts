@@ -516,7 +516,8 @@ export class Run implements RunContext {
     const before = this.recordOf(step.id, call.call) ?? {};
     const terms = { system: this.#ctx.system, args: this.args, budget: this.budget };
     // A cancelled call is repeated only if it was cut off, to learn whether it took effect.
-    const mayCancel = !isLost(error) || isLong(step);
+    const wasLost = call.isTool && (this.recordOf(step.id, call.call)?.lost ?? 0) > 0;
+    const mayCancel = !(isLost(error) || wasLost) || isLong(step);
     const decision: RetryDecision =
       live.cancellation && mayCancel
         ? { retryInMs: null }

@@ -4,11 +4,10 @@ import {
   type Failure,
   failure,
   LIMITS,
-  type SkeinError,
   type SkillPackage,
   type Step,
 } from '../../contracts/index.ts';
-import { isLost } from '../history/run-record.ts';
+import { type CallRecord, isLost } from '../history/run-record.ts';
 
 export type CallStep = Step & {
   readonly heartbeatTimeoutMs?: number;
@@ -49,9 +48,10 @@ export function ignoredCancellation(tool: SkillPackage): Failure {
     : failure('RUN_CANCELLED', { reason });
 }
 
-/** Returns whether a cancelled call is repeated, which it is only if it was cut off, to learn whether it took effect. */
+/** Returns whether a cancelled call is repeated, which it is only if an attempt was cut off, to learn whether that took effect. */
 export const isInDoubtAfterCancel = (
   { step }: { readonly step: CallStep },
-  error: SkeinError | undefined,
+  { error, lost = 0 }: Partial<Pick<CallRecord, 'error' | 'lost'>>,
   effects: string | undefined,
-): boolean => error !== undefined && isLost(error) && effects === 'idempotent' && !isLong(step);
+): boolean =>
+  (lost > 0 || (error !== undefined && isLost(error))) && effects === 'idempotent' && !isLong(step);

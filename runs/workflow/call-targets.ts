@@ -108,7 +108,10 @@ export class CallTargets {
   readonly #code: SkillPackage;
   readonly #skills: Map<string, SkillPackage>;
   /** The attempts of tools and actors that are executing, by step. */
-  readonly #executing = new Map<string, AbortController>();
+  readonly #executing = new Map<
+    string,
+    { readonly abort: AbortController; readonly isRepeat: boolean }
+  >();
 
   constructor(run: RunContext) {
     this.#run = run;
@@ -212,8 +215,10 @@ export class CallTargets {
 
   /** Aborts the attempt of one step, or of all. */
   abort(step?: string): void {
-    if (step !== undefined) return this.#executing.get(step)?.abort();
-    for (const each of this.#executing.values()) each.abort();
+    if (step === undefined) for (const { abort } of this.#executing.values()) abort.abort();
+    const executing = step === undefined ? undefined : this.#executing.get(step);
+    // Only the repeat of a lost attempt can tell the clean-up whether that took effect.
+    if (executing && !executing.isRepeat) executing.abort.abort();
   }
 
   #keyOf(target: string): string {
@@ -459,10 +464,10 @@ export class CallTargets {
     const { args, system, budget } = this.#run;
     const { runId, tenant, correlationId, callerTrace } = args;
     const abort = new AbortController();
-    this.#executing.set(step.id, abort);
     const startMs = system.clock.monotonicMs();
     const place = { step: step.id, call, attempt };
     const { progress, lost = 0, excused = 0 } = this.#run.recordOf(step.id, call) ?? {};
+    this.#executing.set(step.id, { abort, isRepeat: lost > 0 && !isLong(step) });
     const result = await execute({
       caller: this.#code,
       workflow: args.plan.plan,

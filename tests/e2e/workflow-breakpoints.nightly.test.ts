@@ -106,6 +106,27 @@ it.each([
   expect(await stopsOf(replay, root, 2)).toEqual(expected);
 });
 
+it('stops in the replay of a seed of a scenario', async () => {
+  const { root } = projectOf({
+    ...FILES,
+    'shop.scenario.mjs': `export default {
+      workflows: new URL('./my shop', import.meta.url),
+      setUp: () => ({ load: (app) => app.start('order', 21), invariants: {} }),
+    };`,
+  });
+  const args = [
+    'sim',
+    'replay',
+    '1',
+    '--scenario',
+    join(root, 'shop.scenario.mjs'),
+    '--only',
+    'c1',
+  ];
+  const replay = startSkein([...args, '--inspect'], join(root, 'data'));
+  expect(await stopsOf(replay, root, 1)).toEqual(['5: 42']);
+});
+
 it("stops in the replay of a remote run, with only a customer's key", async () => {
   const platform = await startPlatform();
   onTestFinished(platform.close);

@@ -6,6 +6,7 @@ import { findProgram } from '../../host/index.ts';
 import { until } from './until.ts';
 
 export interface Prometheus {
+  readonly url: string;
   /** Returns the labels and value of each series that a query matches. */
   readonly query: (
     query: string,
@@ -51,6 +52,7 @@ export async function startPrometheus(
   const address = await listening(child);
   await until('prometheus answers', async () => (await fetch(`http://${address}/-/ready`)).ok);
   return {
+    url: `http://${address}`,
     query: async (query) => {
       const url = `http://${address}/api/v1/query?query=${encodeURIComponent(query)}`;
       const answer = (await (await fetch(url)).json()) as {

@@ -118,7 +118,8 @@ export async function explore(
     for (const at of outcome.reached) reached.add(at);
     for (const name of outcome.skipped) skipped.add(name);
     virtualMs += outcome.virtualMs;
-    onSeed?.(++seeds, failed.size);
+    seeds++;
+    onSeed?.(seeds, failed.size);
     return violation === undefined;
   });
   const inOrder = [...failed].sort(([a], [b]) => a - b);

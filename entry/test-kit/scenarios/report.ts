@@ -39,9 +39,11 @@ export interface ScenarioReport {
 
 const TIMELINE_LINES_MAX = 60;
 
-/** Returns a timeline up to its first violation. */
-export function untilViolation(timeline: readonly string[]): readonly string[] {
-  const at = timeline.findIndex((line) => line.includes(`  ${VIOLATION}  `));
+/** Returns a timeline up to its first violation, or to that of one invariant. */
+export function untilViolation(timeline: readonly string[], invariant = ''): readonly string[] {
+  const at = timeline.findIndex((line) =>
+    line.split(`  ${VIOLATION}  `)[1]?.trimStart().startsWith(invariant),
+  );
   return at < 0 ? timeline : timeline.slice(0, at + 1);
 }
 
@@ -50,7 +52,7 @@ export function describeFailure(failure: ScenarioFailure): readonly string[] {
   const { seed, invariant, what, only, faults, shrunkFrom } = failure;
   const sizeOf = (faults: number, clients: number): string =>
     `${counted(faults, 'fault')} and ${counted(clients, 'client')}`;
-  const timeline = untilViolation(failure.timeline);
+  const timeline = untilViolation(failure.timeline, invariant);
   const omitted = timeline.length - TIMELINE_LINES_MAX;
   const details = [
     ...what.split('\n'),

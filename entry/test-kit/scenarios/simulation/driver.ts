@@ -4,11 +4,11 @@ import type { OwnCode } from './own-code.ts';
 
 const STEP_MS = 100;
 /** The application is idle once it has done nothing for this long. */
-const QUIET_MS = 3_000;
+const QUIET_MS = 15_000;
 /** A shorter wait is simulated in full. */
 const SKIP_MS_MIN = 60_000;
-/** The failover after a fault needs time that a skip would not give it. */
-const RECOVERY_MS = 45_000;
+/** The failover or the retries after a fault need time that a skip would not give it. */
+const RECOVERY_MS = 30_000;
 /** This exceeds the longest delay between two attempts of work that waits. */
 const STALLED_MS = 720_000;
 /** Schedules and periodic reminders would keep a stuck scenario busy for ever. */
@@ -18,10 +18,13 @@ const ELAPSED_MS_MAX = 1_000 * 86_400_000;
 export class Driver {
   readonly #own: OwnCode;
   readonly #fleet: Fleet<NodeProcess>;
+  readonly #maySkip: () => boolean;
   /** The monotonic time before which nothing is skipped. */
   #calmAtMs = 0;
 
-  constructor(own: OwnCode, fleet: Fleet<NodeProcess>) {
+  /** `maySkip` returns false while something waits on the monotonic clock, which a skip would overtake. */
+  constructor(own: OwnCode, fleet: Fleet<NodeProcess>, maySkip = (): boolean => true) {
+    this.#maySkip = maySkip;
     this.#own = own;
     this.#fleet = fleet;
   }
@@ -58,7 +61,7 @@ export class Driver {
   #skipIfIdle(): void {
     const { time } = this.#own;
     const idleMs = time.untilDueMs();
-    if (idleMs < SKIP_MS_MIN || !Number.isFinite(idleMs)) return;
+    if (idleMs < SKIP_MS_MIN || !Number.isFinite(idleMs) || !this.#maySkip()) return;
     const nodes = [...this.#fleet.nodes.values()];
     if (!nodes.every(({ isAlive, node }) => isAlive && node?.facts().activeRuns === 0)) return;
     time.skip(idleMs - STEP_MS);

@@ -15,6 +15,7 @@ export class OwnCode {
   fetch: ScenarioCode['fetch'];
   readonly #random: Random;
   readonly #onRefused: (what: string) => void;
+  readonly #pooled = new Set<Promise<unknown>>();
   #hasRun = false;
 
   constructor(random: Random, onRefused: (what: string) => void) {
@@ -61,6 +62,10 @@ export class OwnCode {
         }),
       random: this.#random.fork(name),
       fetch: this.answer,
+      hold: (work) => {
+        this.#pooled.add(work);
+        this.#hasRun = true;
+      },
       refuse: this.#refuse,
     };
   }
@@ -68,7 +73,9 @@ export class OwnCode {
   #hold(): Promise<void> | undefined {
     if (!this.#hasRun) return undefined;
     this.#hasRun = false;
-    return finishRealWork();
+    const pooled = Promise.allSettled(this.#pooled);
+    this.#pooled.clear();
+    return pooled.then(finishRealWork);
   }
 }
 

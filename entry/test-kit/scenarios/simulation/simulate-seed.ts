@@ -126,7 +126,7 @@ class SeedSimulation {
       onReady: (node) => this.#onReady(node),
     });
     this.#stage = new SimulatedStage(prepared, this.#fleet, this.#own, this.#random);
-    this.#driver = new Driver(this.#own, this.#fleet);
+    this.#driver = new Driver(this.#own, this.#fleet, () => this.#stage.maySkip());
   }
 
   async run(): Promise<SeedOutcome> {
@@ -162,7 +162,7 @@ class SeedSimulation {
   async #play(): Promise<void> {
     const { scenario, releases } = this.#prepared;
     const { plan, seed, threads, forMs, clients, only } = this.#options;
-    const { timers, clock } = this.#own.time;
+    const { clock } = this.#own.time;
     const code = checkCode(await this.#own.enter('setUp', () => scenario.setUp()));
     this.#own.fetch = code.fetch;
     const names = namesIn(scenario, releases, code);
@@ -185,7 +185,9 @@ class SeedSimulation {
     await execution.prepare();
     this.#zeroMs = clock.wallMs();
     execution.startClients(clientNumbers, forMs / 2);
-    const environment = { ...this.#fleet.environment(), scenario: execution };
+    const later = (delayMs: number, what: () => void): void =>
+      void this.#stage.timers.after(delayMs, what);
+    const environment = { ...this.#fleet.environment(), later, scenario: execution };
     const faults = runSchedule(
       this.#schedule,
       environment,
@@ -193,18 +195,17 @@ class SeedSimulation {
       (event) => this.#onInject(event),
     );
     const lastMs = Math.max(0, ...this.#schedule.map((event) => event.atMs + event.forMs));
-    await sleep(timers, Math.min(forMs, lastMs + 1));
+    await sleep(this.#stage.timers, Math.min(forMs, lastMs + 1));
     faults.heal();
     this.#fleet.network.heal();
     await execution.finish();
   }
 
   /** A fault of the cluster itself has its effect at once. */
-  #onInject({ fault, forMs }: FaultEvent): true {
+  #onInject({ fault, forMs, attributes }: FaultEvent): true {
     const { scopes } = FAULTS[fault] ?? {};
     if (!scopes) this.#hits.add(COUNTERS[fault]?.[0] ?? applicationHitName(fault));
-    if (!scopes || fault.endsWith('-replica') || fault === 'hanging-calls')
-      this.#driver.disturbs(forMs);
+    this.#driver.disturbs(forMs + (attributes.delayMs ?? 0));
     return true;
   }
 

@@ -45,11 +45,17 @@ export class SimulatedStage implements Stage {
   constructor(prepared: PreparedScenario, fleet: Fleet<NodeProcess>, own: OwnCode, random: Random) {
     this.#prepared = prepared;
     this.#own = own;
-    this.timers = own.time.timers;
-    this.clock = own.time.clock;
+    const { time } = own;
+    this.timers = { ...time.timers, after: (delayMs, fire) => time.afterElapsed(delayMs, fire) };
+    this.clock = { ...time.clock, monotonicMs: () => time.elapsedMs() };
     this.random = random.fork('stage');
     this.enter = (name, code) => own.enter(name, code);
     this.#balancer = new Balancer(fleet, own.time, random.fork('balancer'));
+  }
+
+  /** A request that is being repeated or answered would seem to take as long as the skip. */
+  maySkip(): boolean {
+    return this.#balancer.awaited === 0;
   }
 
   readonly install = async (options: InstallOptions): Promise<Installation> => {
