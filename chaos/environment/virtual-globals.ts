@@ -72,7 +72,7 @@ const timer =
     new VirtualTimeout(globals, () => fire(...args), delayMs, isRepeated);
 
 const sleep: Replacement = (globals, delayMs: unknown, value: unknown, { signal } = {}) =>
-  new Promise((resolve, reject) => {
+  new Promise<unknown>((resolve, reject) => {
     const timeout = new VirtualTimeout(globals, () => resolve(value), delayMs, false);
     const abort = (): void => {
       timeout.close();

@@ -8,7 +8,7 @@ import { root } from '../support/skein-command.ts';
 import { followPage } from '../support/tutorial.ts';
 import { withNats } from '../support/with-nats.ts';
 
-const NEED_NATS = ['chaos-test-a-skill.md'];
+const NEED_NATS = ['chaos-test-a-skill.md', 'find-a-bug.md'];
 /** tests/e2e/chat-room.full.test.ts follows the first with browsers, and the others have their own tests below. */
 const TESTED_ELSEWHERE = ['chat-room.md', 'getting-started.md', 'shop.md'];
 

@@ -1,6 +1,6 @@
 /** Checks what a scenario file declares, so that a mistake is reported before anything runs. */
 import { assertKnownOptions, knownOptions } from '../../../contracts/index.ts';
-import { millisecondsOf } from '../../../skills/guest/workflow/index.ts';
+import { millisecondsOf } from '../../../skills/guest/workflow/durations.ts';
 import type { Workflow } from '../../workflow.ts';
 import { requireArgument } from '../expectation.ts';
 import type { Invariant, Scenario, ScenarioCode } from './types.ts';

@@ -96,6 +96,7 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
       PLAN: file('plan.yaml', 'plan: p\nsteps:\n  - { id: a, skill: hello, input: "${input}" }\n'),
       WORKFLOW: join(dataDir, 'refund.ts'),
       WORKFLOWS: file('deployed'),
+      SCENARIO: join(root, 'tests/fixtures/scenario/counter.scenario.ts'),
       POLICY: join(dataDir, 'policy.cedar'),
       ACTOR: join(root, 'examples/chat/room.ts'),
       SKILL: file('basket'),

@@ -42,6 +42,7 @@ async function prepareFiles({ folder, dataDir, apiKeys }: ExampleNode) {
     NATS: valueIn(readClusterJson(dataDir)).nats,
     RELEASE: file('release'),
     LEDGER: fs.globSync(file('ledgers/*.books'))[0],
+    SCENARIO: join(root, 'tests/fixtures/scenario/counter.scenario.ts'),
     POLICY: join(dataDir, 'policy.cedar'),
     EFFECTS: join(dataDir, 'effects.yaml'),
     GROUPS: file('cluster.yaml', 'groups:\n  - { name: web, count: 2 }\n'),

@@ -109,6 +109,7 @@ export const JOB_VALUES: Readonly<Record<string, string>> = {
   '--public-url': 'DEAF_HTTP',
   '--role': 'reader',
   '--sandbox-level': 'process',
+  '--scenario': 'SCENARIO',
   '--share': 'all',
   '--stream-storage': 'blobs=1GiB',
   '--thread-heap': '1GiB',

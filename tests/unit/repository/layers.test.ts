@@ -28,6 +28,8 @@ const DIRECT_IMPORTS = new Set([
   'skills/bundler/prune.ts > contracts/text/syntax-tree.ts',
   'skills/bundler/pure-statements.ts > contracts/text/syntax-tree.ts',
   'skills/bundler/receivers.ts > contracts/text/syntax-tree.ts',
+  // The index of this folder patches built-in objects for the sandbox.
+  'entry/test-kit/scenarios/scenario.ts > skills/guest/workflow/durations.ts',
   // The test kit's index leaves out the workflow engine, which most tests do not need.
   'cli/runs/debug-workflow.ts > entry/test-kit/workflows/vm-sandbox.ts',
   // Every command loads the list of features, and needs nothing else of these layers.
