@@ -41,9 +41,12 @@ export async function compress(value: object): Promise<string> {
   return (await promisify(brotliCompress)(JSON.stringify(value), { params })).toString('base64');
 }
 
-/** Rejects if the text is damaged, or expands beyond the limit. */
+/** A simulation gets the same buffer whenever it decompresses the same text, so it parses each text once. */
+const parsed = new WeakMap<Buffer, unknown>();
+
+/** Rejects if the text is damaged, or expands beyond the limit. The caller must not change the result. */
 export async function decompress(text: string): Promise<unknown> {
   const options = { maxOutputLength: LIMITS.deploymentSourceBytes };
   const bytes = await promisify(brotliDecompress)(Buffer.from(text, 'base64'), options);
-  return JSON.parse(bytes.toString());
+  return parsed.getOrInsertComputed(bytes, () => JSON.parse(bytes.toString()));
 }

@@ -23,14 +23,19 @@ export function packagesOf(
   code: DeployedCode,
 ): DeployedPackages {
   const deployment = { ...id, workflows: namesIn(code).workflows, grants: grantsOf(code) };
-  return new Map(
-    code.definitions.map(({ manifest, source: at }) => {
-      const source = code.sources[at] ?? '';
-      const own = manifest.actor ? source.replace(KIND_PLACEHOLDER, manifest.name) : source;
-      return [manifest.name, { ...packageOf(manifest, own), deployment }];
-    }),
-  );
+  const packages = hashed.getOrInsertComputed(code, hashAll);
+  return new Map(packages.map((each) => [each.manifest.name, { ...each, deployment }]));
 }
+
+/** Hashing a large bundle takes milliseconds, and the nodes of a simulation all load the same code. */
+const hashed = new WeakMap<DeployedCode, readonly SkillPackage[]>();
+
+const hashAll = ({ definitions, sources }: DeployedCode): readonly SkillPackage[] =>
+  definitions.map(({ manifest, source: at }) => {
+    const source = sources[at] ?? '';
+    const own = manifest.actor ? source.replace(KIND_PLACEHOLDER, manifest.name) : source;
+    return packageOf(manifest, own);
+  });
 
 /**
  * Returns what the key could also grant to a plan that it submits, and the deployment's own actors. A child
