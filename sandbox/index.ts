@@ -113,7 +113,7 @@ export type { DecisionRecord } from './policy/audit-record.ts';
 export type { AuditSummary } from './policy/audit-summary.ts';
 export { addSummaries, summariseAudit } from './policy/audit-summary.ts';
 export { AuditWindow, WINDOW_MS } from './policy/audit-window.ts';
-export { PolicyEngine } from './policy/cedar-engine.ts';
+export { PolicyEngine, shareEvaluations } from './policy/cedar-engine.ts';
 export { grantsSource, ownPolicies } from './policy/grant-policies.ts';
 export { listedApprovals } from './policy/pending-approval-limits.ts';
 export { type PolicyInForce, type PolicyKind, policyActor } from './policy/policy-actor.ts';

@@ -4,7 +4,12 @@
  * violates the schema, or a policy that fails during evaluation. Cedar would skip such a policy,
  * although it might be the one that forbids.
  */
-import { checkedCanonicalJson, equivalentHashes, reasonOf } from '../../contracts/index.ts';
+import {
+  checkedCanonicalJson,
+  equivalentHashes,
+  keepNewest,
+  reasonOf,
+} from '../../contracts/index.ts';
 import { ACTIONS, cedarSchema } from './actions.ts';
 import { DecisionCache } from './decision-cache.ts';
 import { cedar } from './load-cedar.ts';
@@ -26,6 +31,23 @@ interface ParsedSet {
 export interface EngineCounts {
   readonly decided: number;
   readonly cached: number;
+}
+
+const SHARED_MAX = 2_048;
+const sharedVerdicts = new Map<string, Verdict>();
+let isSharing = false;
+
+/**
+ * Lets the engines of this thread share their evaluations until the returned object is disposed of. A simulation starts
+ * many nodes that get the same requests. Their decisions and counts stay the same.
+ */
+export function shareEvaluations(): Disposable {
+  isSharing = true;
+  return {
+    [Symbol.dispose]: () => {
+      isSharing = false;
+    },
+  };
 }
 
 /** Decides requests against a set of Cedar policies. */
@@ -59,7 +81,8 @@ export class PolicyEngine {
       return known;
     }
     this.#decided++;
-    const verdict = this.#evaluate(source, request);
+    const shared = isSharing ? sharedVerdicts.get(`${source.hash} ${key}`) : undefined;
+    const verdict = shared ?? this.#evaluate(source, request);
     const decision = {
       id: decisionId(source.hash, request),
       policyHash: source.hash,
@@ -67,7 +90,9 @@ export class PolicyEngine {
     };
     const { isTransient = false, ...rest } = verdict;
     const result: Decision = { ...decision, ...rest };
-    if (!isTransient) this.#cache.set(source.hash, key, result);
+    if (isTransient) return result;
+    this.#cache.set(source.hash, key, result);
+    if (isSharing) keepNewest(sharedVerdicts, `${source.hash} ${key}`, verdict, SHARED_MAX);
     return result;
   }
 

@@ -15,6 +15,7 @@ import {
   nodesOf,
 } from '../../../chaos/index.ts';
 import { limitConcurrency, valueIn } from '../../../contracts/index.ts';
+import { shareEvaluations } from '../../../sandbox/index.ts';
 import { requireArgument } from '../expectation.ts';
 import { ignoreGuestRejections } from '../workflows/vm-sandbox.ts';
 import { BUILT_IN, type Violation } from './execution.ts';
@@ -88,6 +89,7 @@ export const runSeed = (prepared: PreparedScenario, options: SeedOptions): Promi
   oneAtATime(async () => {
     using _globals = installVirtualGlobals();
     using _brotli = installSynchronousBrotli();
+    using _evaluations = shareEvaluations();
     using _rejections = ignoreGuestRejections();
     return await simulateSeed(prepared, options);
   });
