@@ -32,6 +32,7 @@ export type { ExperimentReport } from './live/results.ts';
 export type { RunEnd } from './live/run-load.ts';
 export type { LiveScenario, ScenarioFindings } from './live/scenario.ts';
 export {
+  applicationFaultIn,
   type FaultPlan,
   loadProfile,
   type PlannedFault,

@@ -435,3 +435,12 @@ function problemInAttributes(
   }
   return undefined;
 }
+
+/** Returns the first fault of a plan that needs an application's tools, replicas or clients. */
+export function applicationFaultIn({
+  faults = [],
+  draw,
+}: Pick<FaultPlan, 'faults' | 'draw'>): string | undefined {
+  const names = [...faults.map(({ fault }) => fault), ...(draw?.faults ?? [])];
+  return names.find((name) => FAULTS[name]?.scopes && FAULTS[name].target === 'cluster');
+}

@@ -6,6 +6,7 @@
 import { writeFile } from 'node:fs/promises';
 import { stringify } from 'yaml';
 import {
+  applicationFaultIn,
   describeEvent,
   FAULTS,
   type FailedSeed,
@@ -208,10 +209,8 @@ async function simulationOptionsOf({
   }
   const plan = profile === undefined ? success(undefined) : await loadProfile(profile, forMs);
   if (!plan.ok) return plan;
-  const { faults: planned = [], draw } = plan.value ?? {};
-  const names = [...(faults ?? []), ...planned.map(({ fault }) => fault), ...(draw?.faults ?? [])];
   // The built-in workloads have no tools, replicas or clients.
-  const found = names.find((name) => FAULTS[name]?.scopes && FAULTS[name].target === 'cluster');
+  const found = applicationFaultIn(faults ? { draw: { faults: [...faults] } } : (plan.value ?? {}));
   if (found !== undefined) {
     const expected = `--scenario FILE, because ${found} acts on an application`;
     return failure('ARGUMENT_INVALID', {

@@ -1,9 +1,7 @@
 /** What a release must show, as commands that anyone can repeat. */
-import { readdirSync } from 'node:fs';
-import { basename, join } from 'node:path';
 import { benchmarkFiles, isPackable } from '../bench/harness/suites.ts';
 import { RELEASES } from '../compatibility/baselines.ts';
-import { root } from '../run.ts';
+import { builtInProfiles } from '../fault-profiles.ts';
 import { NIGHTLY_DRILLS, nightlyParts } from '../test-runner/tiers.ts';
 
 export const PARTS = [
@@ -54,7 +52,8 @@ export function allSteps(): readonly Step[] {
   const runs = Array.from({ length: STABILITY_RUNS }, (_, at) => String(at + 1));
   // The nightly parts `drills` and `profiles` take hours, so each is a part of its own, with many steps.
   const nightly = Object.keys(nightlyParts()).filter((name) => !PARTS.includes(name as Part));
-  const profiles = readdirSync(join(root, 'chaos/profiles')).map((file) => basename(file, '.yaml'));
+  // The nightly test of the shop's scenario runs the profiles of applications.
+  const profiles = builtInProfiles().cluster ?? [];
   return [
     ...steps('gate', ['check'], () => 'npm run check -- --no-tests'),
     ...steps('gate', ['examples'], () => 'npm run examples'),

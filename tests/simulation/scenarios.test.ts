@@ -6,9 +6,11 @@ import { connect as dial } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { ScenarioFailed, scenario, testScenario } from '../../entry/testing.ts';
+import { refusingHost } from '../support/own-addresses.ts';
 import { builtApplication, folderOf, idempotent, recordingTools } from '../support/scenarios.ts';
 
 const DAY_MS = 86_400_000;
+const refusing = new URL(`http://${await refusingHost()}`);
 const { play, sweep } = await builtApplication('workflows');
 const placeOrder = async (app, { id }) => (await app.start('order', id, { id })).result();
 
@@ -124,9 +126,10 @@ describe('the application', () => {
   });
 
   it("sends a workflow's fetch to the scenario's", async () => {
-    const fetch = (request) => Response.json({ url: request.url });
+    const fetch = (request) =>
+      Response.json({ host: new URL(request.url).host, path: new URL(request.url).pathname });
     const load = async (app) => (await app.start('price', 'tea')).result();
-    expect(await resultOf(load, { fetch })).toEqual({ url: 'https://prices.example.com/tea' });
+    expect(await resultOf(load, { fetch })).toEqual({ host: 'prices.invalid', path: '/tea' });
   });
 
   it('keeps the actors and runs of a single node through a crash', async () => {
@@ -163,8 +166,8 @@ describe("the scenario's own code", () => {
   });
 
   it.each([
-    ['opened a network connection', () => dial(9, 'localhost')],
-    ['requested https://example.com/', () => fetch('https://example.com')],
+    ['opened a network connection', () => dial(Number(refusing.port), refusing.hostname)],
+    [`requested ${refusing}`, () => fetch(refusing)],
   ])('is reported if it has %s, even if it hides the error', async (what, act) => {
     const load = async (app) => {
       await (async () => act())().catch(() => undefined);

@@ -3,6 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { loadProfile } from '../../chaos/index.ts';
+import { builtInProfiles } from '../../dev/fault-profiles.ts';
 import { explore, prepareScenario } from '../../entry/test-kit/scenarios/index.ts';
 import { testScenario } from '../../entry/testing.ts';
 import shop from '../../examples/shop/shop.scenario.ts';
@@ -112,6 +114,12 @@ it('passes with a migration that has a way back', { timeout: 600_000 }, async ()
     { faults, seeds: { from: 1, to: 20 } },
   );
   expect(seeds).toBe(20);
+});
+
+it.each(builtInProfiles().application)('passes under %s', { timeout: 600_000 }, async (name) => {
+  const { value: plan } = await loadProfile(name);
+  const report = await explore(await prepareScenario(shop), { first: 1, last: 10, plan });
+  expect(report).toMatchObject({ isPassed: true, seeds: 10 });
 });
 
 it.each([1, 3])('passes on %i nodes', { timeout: 1_800_000 }, async (nodes) => {
