@@ -2,14 +2,16 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { loadProfile } from '../../chaos/index.ts';
+import { loadScenario } from '../../cli/chaos/scenario-file.ts';
 import { builtInProfiles } from '../../dev/fault-profiles.ts';
 import { explore, prepareScenario } from '../../entry/test-kit/scenarios/index.ts';
 import { testScenario } from '../../entry/testing.ts';
-import shop from '../../examples/shop/shop.scenario.ts';
 
 const SHOP = new URL('../../examples/shop/', import.meta.url);
+const { value: shop } = await loadScenario(fileURLToPath(new URL('shop.scenario.ts', SHOP)));
 const PAID = 'an order is paid once if it is shipped, and otherwise not at all';
 const STOCK = 'only shipped orders take stock';
 const POINTS = 'a shipped order earns its points once';
