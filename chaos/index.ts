@@ -4,7 +4,12 @@
  */
 export type { Checker, MakeChecker, Report } from './checkers/checker.ts';
 export type { Fact } from './facts/fact.ts';
-export { disablesNode, type MessageFault, type ScenarioControls } from './faults/fault.ts';
+export {
+  disablesNode,
+  type FaultEnvironment,
+  type MessageFault,
+  type ScenarioControls,
+} from './faults/fault.ts';
 export { FAULTS } from './faults/fault-table.ts';
 export { type LiveNode, plannedId } from './live/environment.ts';
 export {
@@ -39,7 +44,7 @@ export {
   profileNames,
   readFaultPlan,
 } from './plans/fault-plan.ts';
-export { runSchedule } from './plans/fault-runner.ts';
+export { type FaultRunner, runSchedule } from './plans/fault-runner.ts';
 export {
   describeEvent,
   describeScope,
@@ -49,7 +54,13 @@ export {
   scopeOf,
 } from './plans/fault-schedule.ts';
 export { Fleet } from './simulator/fleet.ts';
-export { CLUSTER, type Machine, NodeProcess, threadNames } from './simulator/node-process.ts';
+export {
+  CLUSTER,
+  type Machine,
+  NodeProcess,
+  type NodeProgram,
+  threadNames,
+} from './simulator/node-process.ts';
 export { simulate } from './simulator/simulation.ts';
 export { nodesOf, type SimulationOptions } from './simulator/simulation-options.ts';
 export { minimize } from './sweep/minimize.ts';

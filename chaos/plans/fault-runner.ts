@@ -7,6 +7,7 @@ import { type FaultEnvironment, targetOf } from '../faults/fault.ts';
 import { FAULTS } from '../faults/fault-table.ts';
 import { describeEvent, type FaultEvent } from './fault-schedule.ts';
 
+/** A schedule that has been started. */
 export interface FaultRunner {
   /** Reverts all active faults and injects no more. */
   readonly heal: () => void;

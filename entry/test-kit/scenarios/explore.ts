@@ -1,10 +1,6 @@
 /** Runs a scenario over many seeds, shrinks the first violation of each invariant, and reports what no seed has reached. */
 
-import {
-  installSynchronousBrotli,
-  installVirtualGlobals,
-  seededRandom,
-} from '../../../chaos/environment/index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import {
   describeEvent,
   type FaultEvent,
@@ -14,14 +10,13 @@ import {
   missedFaults,
   nodesOf,
 } from '../../../chaos/index.ts';
-import { limitConcurrency, valueIn } from '../../../contracts/index.ts';
-import { shareEvaluations } from '../../../sandbox/index.ts';
+import { valueIn } from '../../../contracts/index.ts';
 import { requireArgument } from '../expectation.ts';
-import { ignoreGuestRejections } from '../workflows/vm-sandbox.ts';
 import { BUILT_IN, type Violation } from './execution.ts';
 import { DEFAULT_CLIENTS, DEFAULT_FOR_MS, needsCluster, nodesNamedIn, planOf } from './plan.ts';
 import type { ScenarioFailure, ScenarioReport } from './report.ts';
 import { faultPhaseMs } from './scenario.ts';
+import { exclusively } from './simulation/exclusively.ts';
 import type { PreparedScenario } from './simulation/prepared.ts';
 import {
   type SeedOptions,
@@ -81,18 +76,9 @@ export function settingsOf(scenario: Scenario, given: Overrides, seed: number): 
   };
 }
 
-/** A simulation replaces globals and records coverage, so a thread runs one at a time. */
-const oneAtATime = limitConcurrency(1);
-
 /** Runs one seed on this thread. Rejects as `simulateSeed` does. */
 export const runSeed = (prepared: PreparedScenario, options: SeedOptions): Promise<SeedOutcome> =>
-  oneAtATime(async () => {
-    using _globals = installVirtualGlobals();
-    using _brotli = installSynchronousBrotli();
-    using _evaluations = shareEvaluations();
-    using _rejections = ignoreGuestRejections();
-    return await simulateSeed(prepared, options);
-  });
+  exclusively(() => simulateSeed(prepared, options));
 
 /** Rejects as `simulateSeed` does. */
 export async function explore(

@@ -1,35 +1,31 @@
-/** The simulated nodes on which a scenario runs. They execute the application's real bundles. */
+/** Boots the simulated nodes on which a scenario runs. They execute workflow code. */
 import type { WorkflowSandbox } from '../../../../actors/index.ts';
 import { portsOf } from '../../../../chaos/environment/index.ts';
-import { CLUSTER, Fleet, type Machine, NodeProcess } from '../../../../chaos/index.ts';
+import { CLUSTER, type Machine, NodeProcess, type NodeProgram } from '../../../../chaos/index.ts';
 import {
   type Activation,
   type Log,
-  type NodeId,
   type Ports,
-  type Random,
-  type SkillPackage,
+  type Result,
   sleep,
 } from '../../../../contracts/index.ts';
-import { NODE_FEATURES } from '../../../../features/index.ts';
-import { startNodeWith } from '../../../../runtime/index.ts';
-import { vmSandbox } from '../../workflows/vm-sandbox.ts';
-import { fakeServices } from './fake-services.ts';
-import type { OwnCode } from './own-code.ts';
-import { type VmHostParts, vmHost } from './vm-host.ts';
+import type { NodeOptions, NodePorts, SkeinNode } from '../../../../runtime/index.ts';
 
-export interface ClusterParts extends VmHostParts {
-  readonly own: OwnCode;
-  readonly random: Random;
-  readonly nodeIds: readonly NodeId[];
+/** What one incarnation of a node executes. */
+export interface Program extends Omit<NodeProgram, 'start' | 'log'> {
+  /** Starts the node. It may add to the options, and replace ports. */
+  readonly start: (options: NodeOptions, ports: NodePorts) => Promise<Result<SkeinNode>>;
+  readonly sandbox: WorkflowSandbox;
+  /** The longest time that loading a workflow's code takes. */
+  readonly loadMsMax?: number;
+  readonly onActivation?: (activation: Omit<Activation, 'instance'>) => void;
+}
+
+export interface ClusterParts {
   readonly threads: number;
   /** The only node is in no cluster. */
   readonly isStandalone: boolean;
-  readonly builtIns: readonly SkillPackage[];
-  readonly log: (node: NodeId) => Log;
-  readonly onActivation: (activation: Omit<Activation, 'instance'>) => void;
-  readonly onServiceHit: (what: string) => void;
-  readonly onReady: (node: NodeProcess) => void;
+  readonly program: (process: NodeProcess) => Program;
 }
 
 /** The state loses no writes, as with three replicas. */
@@ -37,32 +33,15 @@ const VIRTUAL = { partitions: 2, terms: { isStateForgetful: false } };
 const PARTITIONS = 4;
 const LOAD_MS_MAX = 20;
 
-export function scenarioFleet(parts: ClusterParts): Fleet<NodeProcess> {
-  const { own, random, nodeIds, threads, onReady } = parts;
-  return new Fleet({
-    time: own.time,
-    random,
-    nodeIds,
-    threads,
-    hasDirectLinks: false,
-    isStateForgetful: false,
-    create: (machine) => boot(machine, parts),
-    onReady,
-  });
-}
-
-function boot(machine: Machine, parts: ClusterParts): NodeProcess {
-  const { own, code, threads, isStandalone, builtIns, log, onActivation, onServiceHit } = parts;
+export function boot(machine: Machine, parts: ClusterParts, log: Log): NodeProcess {
+  const { threads, isStandalone } = parts;
   const process = new NodeProcess(machine);
-  const sandbox = vmSandbox({
-    compile: ({ source }) => code.scriptOf({ source, entry: 'workflow' }),
-    newContext: () => code.newContext(),
-  });
-  const latency = portsOf(process.life, own.time, process.randomFor('sandbox'));
+  const program = parts.program(process);
+  const latency = portsOf(process.life, machine.time, process.randomFor('sandbox'));
   void process.boot({
+    ...program,
     start: (ports) =>
-      startNodeWith(
-        NODE_FEATURES,
+      program.start(
         {
           dataDir: 'memory',
           threads,
@@ -70,36 +49,27 @@ function boot(machine: Machine, parts: ClusterParts): NodeProcess {
           sandbox: { level: 'process' },
           ...(!isStandalone && { cluster: { name: CLUSTER }, virtual: VIRTUAL }),
         },
-        {
-          ...ports,
-          workflowSandbox: withLatency(sandbox, latency, onActivation),
-          partitions: PARTITIONS,
-        },
+        { ...ports, workflowSandbox: withLatency(program, latency), partitions: PARTITIONS },
       ),
-    packages: builtIns,
-    host: () => vmHost(parts),
-    http: () => fakeServices(own),
-    log: () => log(machine.id),
-    onServiceHit,
+    log: () => log,
   });
   return process;
 }
 
 /** Loading code takes a varying time, so runs overtake each other as they do in real sandboxes. */
 function withLatency(
-  sandbox: WorkflowSandbox,
+  { sandbox, onActivation, loadMsMax = LOAD_MS_MAX }: Program,
   { timers, random }: Ports,
-  onActivation: ClusterParts['onActivation'],
 ): WorkflowSandbox {
   return {
     open: (program) => {
       const session = sandbox.open(program);
       return {
         activate: async (activation) => {
-          onActivation(activation);
+          onActivation?.(activation);
           const report = await session.activate(activation);
           const share = random.fork(`${activation.seed}/${activation.from}`).next();
-          await sleep(timers, share * (activation.from === 0 ? LOAD_MS_MAX : 1));
+          await sleep(timers, share * (activation.from === 0 ? loadMsMax : 1));
           return report;
         },
         close: session.close,

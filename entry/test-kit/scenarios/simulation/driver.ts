@@ -39,13 +39,9 @@ export class Driver {
   async until<T>(work: Promise<T>): Promise<T | 'stalled'> {
     const { time } = this.#own;
     const [fromMs, fromElapsedMs] = [time.clock.monotonicMs(), time.elapsedMs()];
-    let isSettled = false;
-    const note = (): void => {
-      isSettled = true;
-    };
-    work.then(note, note);
+    const isSettled = watch(work);
     this.#own.noteActivity();
-    while (!isSettled) {
+    while (!isSettled()) {
       await time.advance(STEP_MS);
       const nowMs = time.clock.monotonicMs();
       const quietMs = nowMs - Math.max(this.#own.activeAtMs, this.#calmAtMs);
@@ -58,6 +54,15 @@ export class Driver {
     return work;
   }
 
+  /** Like `until`, but skips nothing, for work that polls the nodes. It has stalled after `limitMs`. */
+  async withoutSkips<T>(work: Promise<T>, limitMs: number): Promise<T | 'stalled'> {
+    const { time } = this.#own;
+    const untilMs = time.clock.monotonicMs() + limitMs;
+    const isSettled = watch(work);
+    while (!isSettled() && time.clock.monotonicMs() < untilMs) await time.advance(STEP_MS);
+    return isSettled() ? work : 'stalled';
+  }
+
   #skipIfIdle(): void {
     const { time } = this.#own;
     const idleMs = time.untilDueMs();
@@ -67,4 +72,14 @@ export class Driver {
     time.skip(idleMs - STEP_MS);
     this.#own.noteActivity();
   }
+}
+
+/** Returns a function that says whether the work has settled. */
+function watch(work: Promise<unknown>): () => boolean {
+  let isSettled = false;
+  const note = (): void => {
+    isSettled = true;
+  };
+  work.then(note, note);
+  return () => isSettled;
 }

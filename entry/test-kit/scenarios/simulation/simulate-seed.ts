@@ -1,5 +1,4 @@
 /** Simulates one seed of a scenario. The same options give the same execution. */
-import { seededRandom } from '../../../../chaos/environment/index.ts';
 import {
   COUNTERS,
   FAULTS,
@@ -7,7 +6,6 @@ import {
   type FaultPlan,
   type Fleet,
   type NodeProcess,
-  runSchedule,
   threadNames,
 } from '../../../../chaos/index.ts';
 import {
@@ -15,9 +13,6 @@ import {
   applicationHitName,
   DETAIL_PREFIX,
   type FaultScope,
-  type Log,
-  type NodeId,
-  type Random,
   sleep,
   type TurnInput,
   valueIn,
@@ -27,12 +22,13 @@ import { requireArgument } from '../../expectation.ts';
 import { BUILT_IN, Execution, type Violation } from '../execution.ts';
 import { checkScopes, namesIn, needsCluster, scenarioSchedule } from '../plan.ts';
 import { checkCode } from '../scenario.ts';
-import { shown, Timeline } from '../timeline.ts';
-import { scenarioFleet } from './cluster.ts';
-import { Driver } from './driver.ts';
-import { finishRealWork, OwnCode } from './own-code.ts';
+import { shown, type Timeline } from '../timeline.ts';
+import { applicationProgram } from './application-program.ts';
+import type { Driver } from './driver.ts';
+import type { OwnCode } from './own-code.ts';
 import type { PreparedScenario } from './prepared.ts';
 import { SimulatedStage } from './simulated-stage.ts';
+import { Simulation } from './simulation.ts';
 
 /** The settings that all seeds of a sweep share. */
 export interface SimulationSettings {
@@ -71,24 +67,16 @@ export interface SeedOutcome {
 }
 
 /** @throws SkeinException or SkeinHttpError if the scenario is invalid, and whatever `setUp` or `before` throws. */
-export async function simulateSeed(
+export const simulateSeed = (
   prepared: PreparedScenario,
   options: SeedOptions,
-): Promise<SeedOutcome> {
-  try {
-    return await new SeedSimulation(prepared, options).run();
-  } finally {
-    // The garbage of a seed is released only in a turn of the real event loop.
-    await finishRealWork();
-  }
-}
+): Promise<SeedOutcome> => new SeedSimulation(prepared, options).run();
 
 class SeedSimulation {
   readonly #prepared: PreparedScenario;
   readonly #options: SeedOptions;
-  readonly #random: Random;
+  readonly #simulation: Simulation;
   readonly #own: OwnCode;
-  readonly #nodeIds: readonly NodeId[];
   readonly #fleet: Fleet<NodeProcess>;
   readonly #stage: SimulatedStage;
   readonly #driver: Driver;
@@ -98,35 +86,35 @@ class SeedSimulation {
   #execution: Execution | undefined;
   #schedule: readonly FaultEvent[] = [];
   #parts: readonly string[] = [];
-  /** The wall-clock time at which the load and the faults start. */
-  #zeroMs: number | undefined;
 
   constructor(prepared: PreparedScenario, options: SeedOptions) {
     this.#prepared = prepared;
     this.#options = options;
-    this.#random = seededRandom(options.seed);
-    this.#own = new OwnCode(this.#random.fork('own'), (what) =>
-      this.#execution?.violate(BUILT_IN.isRepeatable, what),
-    );
-    const { clock } = this.#own.time;
-    this.#timeline = new Timeline(() => clock.wallMs() - (this.#zeroMs ?? clock.wallMs()));
-    this.#nodeIds = Array.from({ length: options.nodes }, (_, at) => `n-${at + 1}` as NodeId);
-    this.#fleet = scenarioFleet({
-      own: this.#own,
-      random: this.#random,
-      nodeIds: this.#nodeIds,
+    this.#simulation = new Simulation({
+      seed: options.seed,
+      nodes: options.nodes,
       threads: options.threads,
       isStandalone: options.nodes === 1 && !needsCluster(options.plan),
-      code: prepared.code,
-      builtIns: prepared.builtIns,
-      log: (node) => this.#logOf(node),
-      onRun: (frame, source) => this.#onRun(frame, source),
-      onActivation: (activation) => this.#onActivation(activation),
-      onServiceHit: (what) => this.#onServiceHit(what),
+      showsLogs: options.timeline === 'nodes',
+      program: () =>
+        applicationProgram({
+          own: this.#own,
+          code: prepared.code,
+          builtIns: prepared.builtIns,
+          onRun: (frame, source) => this.#onRun(frame, source),
+          onActivation: (activation) => this.#onActivation(activation),
+          onServiceHit: (what) => this.#onServiceHit(what),
+        }),
       onReady: (node) => this.#onReady(node),
+      maySkip: () => this.#stage.maySkip(),
+      onRefused: (what) => this.#execution?.violate(BUILT_IN.isRepeatable, what),
     });
-    this.#stage = new SimulatedStage(prepared, this.#fleet, this.#own, this.#random);
-    this.#driver = new Driver(this.#own, this.#fleet, () => this.#stage.maySkip());
+    const { own, fleet, driver, timeline, random } = this.#simulation;
+    this.#own = own;
+    this.#fleet = fleet;
+    this.#driver = driver;
+    this.#timeline = timeline;
+    this.#stage = new SimulatedStage(prepared, fleet, own, random);
   }
 
   async run(): Promise<SeedOutcome> {
@@ -155,7 +143,7 @@ class SeedSimulation {
         timeline: wanted ? await this.#lines() : [],
       };
     } finally {
-      for (const node of this.#fleet.living()) node.crash();
+      this.#simulation[Symbol.dispose]();
     }
   }
 
@@ -167,7 +155,7 @@ class SeedSimulation {
     this.#own.fetch = code.fetch;
     const names = namesIn(scenario, releases, code);
     valueIn(checkScopes(plan, names));
-    const layout = { nodeIds: this.#nodeIds, threads: threadNames(threads), forMs };
+    const layout = { nodeIds: this.#simulation.nodeIds, threads: threadNames(threads), forMs };
     const drawn = scenarioSchedule(plan, layout, seed, names);
     const [faultNumbers, clientNumbers] = [kept('f', drawn.length, only), kept('c', clients, only)];
     const known = [...faultNumbers.map((n) => `f${n}`), ...clientNumbers.map((n) => `c${n}`)];
@@ -181,19 +169,14 @@ class SeedSimulation {
     const parts = { scenario, code, stage: this.#stage, timeline: this.#timeline, onHit };
     const execution = new Execution(parts, clients);
     this.#execution = execution;
-    for (const id of this.#nodeIds) this.#fleet.start(id);
+    for (const id of this.#simulation.nodeIds) this.#fleet.start(id);
     await execution.prepare();
-    this.#zeroMs = clock.wallMs();
+    this.#simulation.zeroMs = clock.wallMs();
     execution.startClients(clientNumbers, forMs / 2);
-    const later = (delayMs: number, what: () => void): void =>
-      void this.#stage.timers.after(delayMs, what);
-    const environment = { ...this.#fleet.environment(), later, scenario: execution };
-    const faults = runSchedule(
-      this.#schedule,
-      environment,
-      (what) => this.#timeline.add('fault', withoutPlace(what)),
-      (event) => this.#onInject(event),
-    );
+    const faults = this.#simulation.inject(this.#schedule, {
+      scenario: execution,
+      admits: (event) => this.#onInject(event),
+    });
     const lastMs = Math.max(0, ...this.#schedule.map((event) => event.atMs + event.forMs));
     await sleep(this.#stage.timers, Math.min(forMs, lastMs + 1));
     faults.heal();
@@ -245,21 +228,14 @@ class SeedSimulation {
     return (ending) => ended(outcomeOfTurn(ending));
   }
 
-  #logOf(node: NodeId): Log {
-    const isShown = this.#options.timeline === 'nodes';
-    const write: Log['info'] = (message, fields) =>
-      void (isShown && this.#timeline.aside(node, `${message} ${JSON.stringify(fields ?? {})}`));
-    return { debug: () => undefined, info: write, warn: write, error: write };
-  }
-
   #reportStall(): void {
-    if (!this.#execution || this.#zeroMs === undefined)
+    if (!this.#execution || this.#simulation.zeroMs === undefined)
       throw new Error('setUp or before did not finish, although nothing was left to wait for');
     this.#execution.reportUnfinished();
   }
 
   async #lines(): Promise<readonly string[]> {
-    const listing = this.#stage.timelineRuns(this.#zeroMs ?? 0).catch(() => []);
+    const listing = this.#stage.timelineRuns(this.#simulation.zeroMs ?? 0).catch(() => []);
     const runs = await this.#driver.until(listing);
     return this.#timeline.lines(runs === 'stalled' ? [] : runs);
   }
@@ -270,10 +246,6 @@ const kept = (letter: string, count: number, only: SeedOptions['only']): readonl
   Array.from({ length: count }, (_, at) => at + 1).filter(
     (number) => only?.includes(`${letter}${number}`) ?? true,
   );
-
-/** The timeline has the time already, and the faults of an application have no target but their scope. */
-const withoutPlace = (note: string): string =>
-  note.replace(/ at \d+ ms| of cluster|(?<=: )cluster, |: cluster$/g, '');
 
 function outcomeOfTurn(ending: Ending): string {
   if (ending.kind === 'threw') return `throws ${ending.name}: ${ending.message}`;
