@@ -398,7 +398,7 @@ export class NodeProcess {
 export const threadNames = (count: number): readonly ThreadName[] =>
   [MAIN_THREAD, ...Array.from({ length: count }, (_, at) => `t${at + 1}`)] as ThreadName[];
 
-export const joinedBy = (sessions: PeerSessions): Joined => ({
+const joinedBy = (sessions: PeerSessions): Joined => ({
   peers: () => sessions.status(),
   isConnected: () => true,
   isRefused: () => false,
@@ -410,4 +410,4 @@ export const joinedBy = (sessions: PeerSessions): Joined => ({
 const unused = (): never => {
   throw new Error('the simulator does not implement this');
 };
-export const NO_STREAMS = { hostId: () => '', socketFolder: unused, listen: unused, dial: unused };
+const NO_STREAMS = { hostId: () => '', socketFolder: unused, listen: unused, dial: unused };

@@ -2,9 +2,9 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type ExecutionOptions, execute } from '../drills/lifecycle/execution.ts';
 import { explain } from '../drills/lifecycle/explain.ts';
-import { type StartNode, startNode } from '../drills/lifecycle/fleet.ts';
 import { generateScenario } from '../drills/lifecycle/generate.ts';
 import { PLANTED_BUGS } from '../drills/lifecycle/planted-bugs.ts';
+import { type StartNode, startNode } from '../drills/lifecycle/program.ts';
 import { buildReleases, type Releases } from '../drills/lifecycle/releases.ts';
 import { RULES } from '../drills/lifecycle/rules/index.ts';
 import type { Scenario, Step } from '../drills/lifecycle/scenario.ts';

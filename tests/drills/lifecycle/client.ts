@@ -7,9 +7,9 @@ import type { SkeinNode } from '../../../runtime/index.ts';
 import type { Fleet } from './fleet.ts';
 import { type History, isOpen, nameOf, type Report, type Request } from './history.ts';
 import { SUBSCRIBER, traceIdOfJob } from './scenario.ts';
+import type { Trace } from './simulate.ts';
 
 type Subject = Pick<Request, 'kind' | 'job' | 'signal'>;
-export type Trace = (what: string, details?: unknown) => void;
 
 const READ_MS = 5_000;
 const GRANTS = { actor: { kinds: ['wallet', 'till'] } };

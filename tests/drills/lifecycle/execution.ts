@@ -1,24 +1,19 @@
 /** Executes a scenario on virtual time, ends its faults, lets the runs settle and applies the rules. */
-import { setImmediate } from 'node:timers/promises';
-import {
-  type SimulatedTime,
-  seededRandom,
-  simulatedTime,
-} from '../../../chaos/environment/index.ts';
+import type { SimulatedTime } from '../../../chaos/environment/index.ts';
 import { sleep } from '../../../contracts/index.ts';
-import { Client, type Trace } from './client.ts';
-import { drive, tracing } from './driver.ts';
-import { Fleet, SCHEDULE, type StartNode, startNode } from './fleet.ts';
+import { Client } from './client.ts';
+import { type Fleet, SCHEDULE } from './fleet.ts';
 import { History } from './history.ts';
 import { OPERATIONS } from './operations.ts';
+import { type StartNode, startNode } from './program.ts';
 import type { Releases } from './releases.ts';
 import { healTills, settleTills } from './repairs.ts';
 import { type Violation, violationsIn } from './rules/index.ts';
 import { runsSettle } from './rules/liveness.ts';
 import { type Scenario, SWEPT_MS } from './scenario.ts';
 import { Services } from './services.ts';
+import { simulate, type Trace } from './simulate.ts';
 import { deploySubscribers } from './subscribers.ts';
-import { withSynchronousBrotli } from './synchronous-brotli.ts';
 
 /** What an operation acts on. */
 export interface World {
@@ -48,25 +43,20 @@ export async function execute(
   scenario: Scenario,
   { start = startNode, print }: ExecutionOptions = {},
 ): Promise<{ history: History; violations: Violation[] }> {
-  releases.reset();
-  const time = simulatedTime();
-  const { trace, logOf } = tracing(time, print);
   const history = new History(scenario);
-  const services = new Services(time, history, (call) => {
-    history.calls.push(call);
-    trace(`${call.tool} ${call.path}`, call.hasEffect ? call.signal : 'outage');
+  const options = { limitMs: SCENARIO_MS_MAX, print };
+  const violations = await simulate(scenario, options, async ({ time, traceOf, startFleet }) => {
+    releases.reset();
+    const services = new Services(time, history, (call) => {
+      history.calls.push(call);
+      traceOf(call.tool)(call.path, call.hasEffect ? call.signal : 'outage');
+    });
+    const fleet = startFleet({ history, releases, services, start });
+    const client = new Client(fleet, history, time, traceOf('client'));
+    const world = { fleet, client, services, history, time, sleep: (ms) => sleep(time.timers, ms) };
+    await play(world, releases, traceOf('operation'));
+    return violationsIn(history);
   });
-  const random = seededRandom(scenario.seed);
-  const fleet = new Fleet({ time, random, history, releases, services, start, logOf });
-  const client = new Client(fleet, history, time, trace);
-  const world = { fleet, client, services, history, time, sleep: (ms) => sleep(time.timers, ms) };
-  const problem = await withSynchronousBrotli(() =>
-    drive(time, play(world, releases, trace), SCENARIO_MS_MAX),
-  );
-  fleet.killAll();
-  // The garbage of a scenario is released only in a turn of the real event loop.
-  await setImmediate();
-  const violations = problem ? [{ rule: 'nodesRespond', message: problem }] : violationsIn(history);
   return { history, violations };
 }
 
@@ -74,13 +64,13 @@ async function play(world: World, { subscribers }: Releases, trace: Trace): Prom
   const { hasTills, hasSubscribers } = world.history.scenario;
   await world.fleet.recovered;
   if (hasSubscribers) await deploySubscribers(world, subscribers);
-  // A failure to restart a node also reaches the operations, which report it.
+  // A failure to close or drain a node also reaches the operations, which report it.
   keepObserving(world).catch(() => undefined);
   for (const { kind, ...args } of world.history.scenario.operations) {
-    trace(`> ${kind}`, args);
+    trace(kind, args);
     await OPERATIONS[kind].apply(world, args);
   }
-  trace('> heal');
+  trace('heal');
   await heal(world);
   if (hasTills) await healTills(world);
   await settle(world);

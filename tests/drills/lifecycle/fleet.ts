@@ -1,64 +1,34 @@
-/** Starts, stops and kills the nodes of a scenario. */
-import {
-  SimulatedDisk,
-  SimulatedLife,
-  type SimulatedTime,
-  simulatedBus,
-  simulatedState,
-} from '../../../chaos/environment/index.ts';
-import {
-  type KeyValue,
-  type Log,
-  type NodeId,
-  type Random,
-  sleep,
-  valueIn,
-} from '../../../contracts/index.ts';
-import { NODE_FEATURES } from '../../../features/index.ts';
+/** The operator's view of the simulated nodes: which of them take requests, what each has deployed, and when each was down. */
+import type { NodeProcess } from '../../../chaos/index.ts';
+import { type NodeId, sleep } from '../../../contracts/index.ts';
+import type { Program } from '../../../entry/test-kit/scenarios/simulation/cluster.ts';
+import type { Simulation } from '../../../entry/test-kit/scenarios/simulation/simulation.ts';
 import type { Schedules } from '../../../runs/index.ts';
-import {
-  type NodeOptions,
-  type NodePorts,
-  type SkeinNode,
-  startNodeWith,
-} from '../../../runtime/index.ts';
-import { memoryKeyValue, memoryObjects } from '../../../store/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
 import type { Downtime, History } from './history.ts';
-import { CLUSTER, type Machine, type Network, nodePortsOf } from './machine.ts';
+import { drillProgram, type ProgramParts, type StartNode } from './program.ts';
 import type { Releases } from './releases.ts';
 import { type Deployment, SCHEDULE_PERIOD_MS, type Scenario } from './scenario.ts';
 import type { Services } from './services.ts';
 import { wallet } from './wallet.ts';
 
-export type StartNode = (options: NodeOptions, ports: NodePorts) => Promise<SkeinNode>;
-export const startNode: StartNode = async (options, ports) =>
-  valueIn(await startNodeWith(NODE_FEATURES, options, ports));
-
 export interface FleetParts {
-  readonly time: SimulatedTime;
-  readonly random: Random;
   readonly history: Pick<History, 'downtimes' | 'deployedAtMs' | 'invoiceSinceMs'> & {
     readonly scenario: Pick<Scenario, 'members'> & Partial<Scenario>;
   };
-  readonly releases: Pick<Releases, 'packagesOf' | 'sandbox'> & Pick<Machine, 'hosted'>;
+  readonly releases: Pick<Releases, 'packagesOf' | 'sandbox'> &
+    Partial<Pick<ProgramParts, 'hosted'>>;
   readonly services: Pick<Services, 'toolsOf'> & Partial<Pick<Services, 'actorsOf'>>;
   readonly start: StartNode;
-  readonly logOf: (node: string) => Log;
 }
 
 interface Replica {
   readonly id: NodeId;
-  readonly disk: SimulatedDisk;
-  readonly keyValue: KeyValue;
-  incarnation: number;
   deployment: Deployment;
-  life?: SimulatedLife;
   /** Undefined while the replica takes no requests. */
   node?: SkeinNode;
+  onReady?: () => void;
 }
-
-/** The state loses no writes, as with three replicas. Otherwise the first queued run would wait out a lease. */
-const VIRTUAL = { partitions: 2, terms: { isStateForgetful: false } };
 
 export const SCHEDULE = 'periodic';
 
@@ -69,40 +39,69 @@ function schedulesOf(ms: number): Schedules {
   return new Map([[SCHEDULE, { cron, timeZone: 'UTC', overlap: 'wait', catchUpMs: 0, request }]]);
 }
 
+const nextReady = (replica: Replica): Promise<void> =>
+  new Promise((resolve) => {
+    replica.onReady = resolve;
+  });
+
 export class Fleet {
   readonly replicas: readonly Replica[];
   /** Resolves when every replica is back. Only one is down at a time. */
   recovered: Promise<unknown>;
+  readonly #simulation: Simulation;
   readonly #parts: FleetParts;
-  readonly #network: Network | undefined;
   #draining: SkeinNode | undefined;
   #replacedRelease: number | undefined;
 
-  constructor(parts: FleetParts) {
-    const { time, random } = parts;
-    const { members, hasInvoice } = parts.history.scenario;
+  constructor(simulation: Simulation, parts: FleetParts) {
+    const { hasInvoice } = parts.history.scenario;
+    this.#simulation = simulation;
     this.#parts = parts;
-    if (members > 0)
-      this.#network = {
-        bus: simulatedBus(time, random.fork('bus')),
-        state: simulatedState(time, random.fork('state')),
-        objects: memoryObjects(),
-      };
-    this.replicas = Array.from({ length: Math.max(1, members) }, (_, at) => ({
-      id: `n-${at + 1}` as NodeId,
-      disk: new SimulatedDisk(),
-      keyValue: memoryKeyValue(time.clock),
-      incarnation: 0,
+    this.replicas = simulation.nodeIds.map((id) => ({
+      id,
       deployment: { release: 1, hasInvoice },
     }));
-    this.recovered = Promise.all(this.replicas.map((replica) => this.#start(replica)));
+    this.recovered = Promise.all(this.replicas.map(nextReady));
+  }
+
+  start(): void {
+    for (const { id } of this.replicas) this.#simulation.fleet.start(id);
+  }
+
+  /** Returns the program of the deployment with which a node starts. */
+  programOf({ id, life, ports }: NodeProcess): Program {
+    const { history, releases, services, start } = this.#parts;
+    const { keep, scheduledRunMs, limitsShip } = history.scenario;
+    const { deployment } = this.#replicaOf(id);
+    history.deployedAtMs.getOrInsert(deployment.release, ports.clock.wallMs());
+    return drillProgram({
+      start,
+      options: {
+        keep,
+        tools: services.toolsOf(deployment, life, limitsShip),
+        ...(scheduledRunMs && { schedules: schedulesOf(scheduledRunMs) }),
+      },
+      actors: [wallet, ...(services.actorsOf?.(life) ?? [])],
+      packages: releases.packagesOf(deployment.release),
+      sandbox: releases.sandbox,
+      hosted: releases.hosted,
+    });
+  }
+
+  onReady({ id, node, ports }: NodeProcess): void {
+    const { history } = this.#parts;
+    const replica = this.#replicaOf(id);
+    replica.node = node;
+    if (replica.deployment.hasInvoice)
+      history.invoiceSinceMs = Math.min(history.invoiceSinceMs, ports.clock.wallMs());
+    replica.onReady?.();
   }
 
   /** Returns a node that takes requests, as a load balancer does. */
   async anyNode(): Promise<SkeinNode> {
     for (;;) {
       const nodes = this.replicas.flatMap(({ node }) => node ?? []);
-      if (nodes.length > 0) return nodes[Math.floor(this.#parts.random.next() * nodes.length)];
+      if (nodes.length > 0) return nodes[Math.floor(this.#simulation.random.next() * nodes.length)];
       await this.recovered;
     }
   }
@@ -124,14 +123,18 @@ export class Fleet {
   }
 
   /** Leaves the cluster's streams without a leader. Resolves at once, like `takeDown`. */
-  async holdElection(ms: number): Promise<void> {
-    const { time, history } = this.#parts;
+  async holdElection(forMs: number): Promise<void> {
+    const { history } = this.#parts;
+    const { clock, timers } = this.#simulation.own.time;
     await this.recovered;
-    if (!this.#network) return;
-    const fromMs = time.clock.wallMs();
-    history.downtimes.push({ kind: 'election', fromMs, untilMs: fromMs + ms });
-    const end = this.#network.state.loseQuorum('all');
-    this.recovered = sleep(time.timers, ms).then(() => end('discard'));
+    if (history.scenario.members === 0) return;
+    const fromMs = clock.wallMs();
+    history.downtimes.push({ kind: 'election', fromMs, untilMs: fromMs + forMs });
+    const attributes = { allStreams: 1, commits: 0 };
+    const { heal } = this.#simulation.inject([
+      { atMs: 0, fault: 'lose-quorum', target: 'cluster', attributes, forMs },
+    ]);
+    this.recovered = sleep(timers, forMs).then(heal);
   }
 
   deployedReleases(): number[] {
@@ -140,71 +143,36 @@ export class Fleet {
       .concat(this.#replacedRelease ?? []);
   }
 
-  killAll(): void {
-    for (const { life } of this.replicas) life?.die();
-  }
-
   async #interrupt(replica: Replica, kind: Downtime['kind'], ms: number): Promise<void> {
-    const { time, history } = this.#parts;
-    const { node, life } = replica;
-    const downtime = { kind, fromMs: time.clock.wallMs(), untilMs: Number.POSITIVE_INFINITY };
-    history.downtimes.push(downtime);
+    const { clock } = this.#simulation.own.time;
+    const downtime = { kind, fromMs: clock.wallMs(), untilMs: Number.POSITIVE_INFINITY };
+    this.#parts.history.downtimes.push(downtime);
+    const { node } = replica;
     replica.node = undefined;
     if (kind === 'drain') {
-      this.#draining = node;
-      await node.drain({ timeoutMs: 25_000 });
-      await sleep(time.timers, ms);
-      node.resume();
-      this.#draining = undefined;
+      await this.#drain(node, ms);
       replica.node = node;
     } else {
+      // The fault `stop-node` would kill a node that needs longer than `ms` to close.
       if (kind === 'close') await node.close();
-      life.die();
-      await sleep(time.timers, ms);
-      await this.#start(replica);
+      this.#simulation.inject([
+        { atMs: 0, fault: 'crash-node', target: replica.id, attributes: {}, forMs: ms },
+      ]);
+      await nextReady(replica);
     }
     this.#replacedRelease = undefined;
-    downtime.untilMs = time.clock.wallMs();
+    downtime.untilMs = clock.wallMs();
   }
 
-  async #start(replica: Replica): Promise<void> {
-    const { time, random, history, releases, services, start, logOf } = this.#parts;
-    const { keep, scheduledRunMs } = history.scenario;
-    const { id, disk, deployment } = replica;
-    const incarnation = ++replica.incarnation;
-    const life = new SimulatedLife();
-    replica.life = life;
-    if (!history.deployedAtMs.has(deployment.release))
-      history.deployedAtMs.set(deployment.release, time.clock.wallMs());
-    const options: NodeOptions = {
-      dataDir: 'memory',
-      threads: 1,
-      warmHosts: 0,
-      sandbox: { level: 'process' },
-      keep,
-      tools: services.toolsOf(deployment, life, history.scenario.limitsShip),
-      ...(this.#network && { cluster: { name: CLUSTER }, virtual: VIRTUAL }),
-      ...(scheduledRunMs && { schedules: schedulesOf(scheduledRunMs) }),
-    };
-    const ports = nodePortsOf({
-      id,
-      incarnation,
-      life,
-      time,
-      disk,
-      keyValue: replica.keyValue,
-      random: random.fork(`${id}#${incarnation}`),
-      network: this.#network,
-      packages: releases.packagesOf(deployment.release),
-      sandbox: releases.sandbox,
-      hosted: releases.hosted,
-      log: logOf(id),
-    });
-    const node = await start(options, ports);
-    for (const actor of [wallet, ...(services.actorsOf?.(life) ?? [])])
-      valueIn(await node.actors.register(actor));
-    replica.node = node;
-    if (deployment.hasInvoice)
-      history.invoiceSinceMs = Math.min(history.invoiceSinceMs, time.clock.wallMs());
+  async #drain(node: SkeinNode, ms: number): Promise<void> {
+    this.#draining = node;
+    await node.drain({ timeoutMs: 25_000 });
+    await sleep(this.#simulation.own.time.timers, ms);
+    node.resume();
+    this.#draining = undefined;
+  }
+
+  #replicaOf(id: NodeId): Replica {
+    return this.replicas.find((replica) => replica.id === id);
   }
 }

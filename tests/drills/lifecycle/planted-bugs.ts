@@ -3,8 +3,8 @@ import { type ActorRepair, failure, success, valueIn } from '../../../contracts/
 import type { AcceptedEvent } from '../../../runs/index.ts';
 import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
 import type { NodeTriggers } from '../../../runtime/triggers/node-triggers.ts';
-import { type StartNode, startNode } from './fleet.ts';
 import type { Report } from './history.ts';
+import { type StartNode, startNode } from './program.ts';
 import type { Job, Operation, Scenario, Step } from './scenario.ts';
 
 export interface PlantedBug {

@@ -1,46 +1,54 @@
 /** Reduces a failing scenario until no single simplification keeps it failing. */
+import { minimize } from '../../../chaos/index.ts';
 import type { Scenario } from './scenario.ts';
 
 const OPTIONAL = ['priority', 'retries', 'hasHandlers', 'scheduledRunMs'];
 
-/** Yields copies of a value that lack a part of a list, a needless branch or an optional field. Large cuts come first. */
-function* reductions(value: unknown): Generator<unknown> {
-  if (Array.isArray(value)) {
-    for (let size = Math.ceil(value.length / 2); size > 0; size = Math.floor(size / 2))
-      for (let at = value.length - size; at >= 0; at -= size) yield value.toSpliced(at, size);
-    for (const [at, item] of value.entries())
-      if (item.branches?.length === 1) yield value.toSpliced(at, 1, ...item.branches[0]);
-    for (const [at, item] of value.entries())
-      for (const smaller of reductions(item)) yield value.with(at, smaller);
-  } else if (typeof value === 'object' && value !== null) {
-    for (const [name, field] of Object.entries(value)) {
-      if (OPTIONAL.includes(name) && field !== undefined) yield { ...value, [name]: undefined };
-      for (const smaller of reductions(field)) yield { ...value, [name]: smaller };
-    }
+type Fails<T> = (candidate: T) => Promise<boolean>;
+
+/** Removes items, replaces each parallel step that has one branch by that branch, and then reduces the remaining items. */
+async function reduceList(list: readonly unknown[], fails: Fails<unknown>): Promise<unknown> {
+  let items = await minimize(list, fails);
+  for (let at = 0; at < items.length; at++) {
+    const { branches } = items[at] as { branches?: unknown[][] };
+    const flat = branches?.length === 1 && items.toSpliced(at, 1, ...branches[0]);
+    if (flat && (await fails(flat))) items = flat;
   }
+  for (const [at, item] of items.entries())
+    items = items.with(at, await reduce(item, (smaller) => fails(items.with(at, smaller))));
+  return items;
+}
+
+/** Removes optional fields, and reduces the others. */
+async function reduceObject(object: object, fails: Fails<unknown>): Promise<unknown> {
+  let fields = object;
+  for (const [name, field] of Object.entries(object)) {
+    const failsWith: Fails<unknown> = (smaller) => fails({ ...fields, [name]: smaller });
+    const isNeedless =
+      OPTIONAL.includes(name) && field !== undefined && (await failsWith(undefined));
+    fields = { ...fields, [name]: isNeedless ? undefined : await reduce(field, failsWith) };
+  }
+  return fields;
+}
+
+async function reduce(value: unknown, fails: Fails<unknown>): Promise<unknown> {
+  if (Array.isArray(value)) return reduceList(value, fails);
+  return typeof value === 'object' && value !== null ? reduceObject(value, fails) : value;
 }
 
 /** What the scenarios of both families have. */
 export type AnyScenario = Pick<Scenario, 'seed' | 'members' | 'operations'> &
   Partial<Pick<Scenario, 'hasInvoice'>>;
 
-const simplificationsOf = <S extends AnyScenario>(scenario: S): S[] => [
-  ...(scenario.members > 1 ? [{ ...scenario, members: 1 }] : []),
-  ...(scenario.hasInvoice === false ? [{ ...scenario, hasInvoice: true }] : []),
-  ...(reductions(scenario) as Generator<S>),
-];
-
-export async function shrink<S extends AnyScenario>(
-  scenario: S,
-  fails: (candidate: S) => Promise<boolean>,
-): Promise<S> {
+export async function shrink<S extends AnyScenario>(scenario: S, fails: Fails<S>): Promise<S> {
   let smallest = scenario;
-  let candidates = simplificationsOf(smallest);
-  for (let at = 0; at < candidates.length;) {
-    if (await fails(candidates[at])) {
-      smallest = candidates[at];
-      candidates = simplificationsOf(smallest);
-    } else at++;
-  }
+  const adopts: Fails<S> = async (candidate) => {
+    const isFailing = await fails(candidate);
+    if (isFailing) smallest = candidate;
+    return isFailing;
+  };
+  if (smallest.members > 1) await adopts({ ...smallest, members: 1 });
+  if (smallest.hasInvoice === false) await adopts({ ...smallest, hasInvoice: true });
+  await reduce(smallest, adopts);
   return smallest === scenario ? scenario : shrink(smallest, fails);
 }

@@ -1,5 +1,6 @@
 /** The command line of a family of scenarios: executes a range of seeds, and exits with 1 if a rule is violated. */
 import { parseArgs } from 'node:util';
+import { forEachSeed } from '../../../chaos/index.ts';
 import { explainIn } from './explain.ts';
 import type { Violation } from './rules/index.ts';
 import type { AnyScenario } from './shrink.ts';
@@ -65,7 +66,15 @@ export async function sweep<S extends AnyScenario, H>(family: Family<S, H>): Pro
   const total = new Map<string, number>();
   let failed = 0;
   const explained = new Set<string>();
-  for (let seed = from; seed <= to; seed++) {
+  const printProgress = (seeds: number): void => {
+    const { user, system } = process.cpuUsage(startCpu);
+    const cpuMs = Math.round((user + system) / 1_000 / seeds);
+    const counts = Array.from(total, ([name, count]) => `${count} ${name}`).join(', ');
+    print(
+      `${seeds} of ${to - from + 1} seeds: ${failed} failed; ${counts}; ${cpuMs} ms of CPU time per seed`,
+    );
+  };
+  await forEachSeed({ first: from, last: to }, async (seed) => {
     const scenario = given ?? family.generate(seed);
     const { history, violations } = await execute(scenario, {
       ...bug,
@@ -82,13 +91,8 @@ export async function sweep<S extends AnyScenario, H>(family: Family<S, H>): Pro
     for (const [name, count] of Object.entries(family.countsOf(history)))
       total.set(name, (total.get(name) ?? 0) + count);
     const seeds = seed - from + 1;
-    if (seeds % PROGRESS_EVERY !== 0 && seed !== to) continue;
-    const { user, system } = process.cpuUsage(startCpu);
-    const cpuMs = Math.round((user + system) / 1_000 / seeds);
-    const counts = Array.from(total, ([name, count]) => `${count} ${name}`).join(', ');
-    print(
-      `${seeds} of ${to - from + 1} seeds: ${failed} failed; ${counts}; ${cpuMs} ms of CPU time per seed`,
-    );
-  }
+    if (seeds % PROGRESS_EVERY === 0 || seed === to) printProgress(seeds);
+    return reported.length === 0;
+  });
   process.exit(failed === 0 ? 0 : 1);
 }

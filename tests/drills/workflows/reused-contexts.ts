@@ -37,9 +37,15 @@ export class ReusedContexts implements WorkflowSandbox {
     const free = this.#free;
     const context = free.pop() ?? new ReusableContext(this.#script);
     if (!this.#all.includes(context)) this.#all.push(context);
+    // Once the session is closed, another may be using its context.
+    let isClosed = false;
     return {
-      activate: async (activation) => success(context.activate(activation, contract)),
-      close: () => void free.push(context),
+      activate: async (activation) =>
+        success(isClosed ? null : context.activate(activation, contract)),
+      close: () => {
+        if (!isClosed) free.push(context);
+        isClosed = true;
+      },
     };
   };
 }

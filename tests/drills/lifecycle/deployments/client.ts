@@ -11,8 +11,8 @@ import {
 } from '../../../../contracts/index.ts';
 import type { DeployRequest } from '../../../../runtime/deployments/uploads.ts';
 import type { SkeinNode } from '../../../../runtime/index.ts';
-import type { Trace } from '../client.ts';
 import type { Fleet } from '../fleet.ts';
+import type { Trace } from '../simulate.ts';
 import { type ActorCode, DEPLOYMENT } from './code.ts';
 import type { Address, Call, History, Listing, Routing } from './history.ts';
 import { TENANT, type Version } from './scenario.ts';

@@ -1,14 +1,10 @@
 /** Executes a scenario on virtual time, lets its work finish before and after a final deploy, and applies the rules. */
-import { setImmediate } from 'node:timers/promises';
-import { seededRandom, simulatedTime } from '../../../../chaos/environment/index.ts';
 import { sleep, type TurnInput, valueIn } from '../../../../contracts/index.ts';
 import type { SkeinNode } from '../../../../runtime/index.ts';
 import type { AnyScheduleView } from '../../../../runtime/triggers/tenant-schedules.ts';
-import type { Trace } from '../client.ts';
-import { drive, tracing } from '../driver.ts';
-import { Fleet, type StartNode, startNode } from '../fleet.ts';
+import { type StartNode, startNode } from '../program.ts';
 import { type Violation, violationsOf } from '../rules/index.ts';
-import { withSynchronousBrotli } from '../synchronous-brotli.ts';
+import { type Stage, simulate, type Trace } from '../simulate.ts';
 import type { Reading } from './actor-code.ts';
 import { Client } from './client.ts';
 import { ActorCode, type WorkflowCode } from './code.ts';
@@ -46,15 +42,27 @@ const ACTORS = KINDS.flatMap((kind) => KEYS.map((key) => ({ kind, key })));
 export async function execute(
   workflows: WorkflowCode,
   scenario: Scenario,
-  { inNode, inTurn, print }: ExecutionOptions = {},
+  { print, ...bug }: ExecutionOptions = {},
 ): Promise<{ history: History; violations: Violation[] }> {
-  workflows.reset();
-  const time = simulatedTime();
-  const { trace, logOf } = tracing(time, print);
   const history = new History(scenario);
+  const options = { limitMs: SCENARIO_MS_MAX, print };
+  const violations = await simulate(scenario, options, async (stage) => {
+    workflows.reset();
+    await play(worldOn(stage, workflows, history, bug), stage.traceOf('operation'));
+    return violationsOf(RULES, history);
+  });
+  return { history, violations };
+}
+
+function worldOn(
+  { time, traceOf, startFleet }: Stage,
+  workflows: WorkflowCode,
+  history: History,
+  { inNode, inTurn }: Bug,
+): World {
   const code = new ActorCode(time.clock, inTurn);
   const record = (start: Start): null => {
-    trace('record', start);
+    traceOf('record')(start.id, start);
     if (!history.starts.some(({ runId }) => runId === start.runId)) history.starts.push(start);
     return null;
   };
@@ -67,33 +75,20 @@ export async function execute(
     inNode?.(node);
     return node;
   };
-  const fleet = new Fleet({
-    time,
-    random: seededRandom(scenario.seed),
+  const fleet = startFleet({
     history,
     releases: { packagesOf: () => [], sandbox: workflows, hosted: code.hosted },
     services: { toolsOf: () => ({ record: { effects: 'idempotent', run: record } }) },
     start,
-    logOf,
   });
-  const client = new Client({ fleet, history, time, code, trace });
-  const world: World = {
+  const client = new Client({ fleet, history, time, code, trace: traceOf('client') });
+  return {
     fleet,
     client,
     history,
     nowMs: time.clock.wallMs,
     sleep: (ms) => sleep(time.timers, ms),
   };
-  const problem = await withSynchronousBrotli(() =>
-    drive(time, play(world, trace), SCENARIO_MS_MAX),
-  );
-  fleet.killAll();
-  // The garbage of a scenario is released only in a turn of the real event loop.
-  await setImmediate();
-  const violations = problem
-    ? [{ rule: 'nodesRespond', message: problem }]
-    : violationsOf(RULES, history);
-  return { history, violations };
 }
 
 async function play(world: World, trace: Trace): Promise<void> {
@@ -102,19 +97,19 @@ async function play(world: World, trace: Trace): Promise<void> {
   await client.deploy(history.scenario.first);
   let dueAtMs = 0;
   for (const { kind, ...args } of history.scenario.operations) {
-    trace(`> ${kind}`, args);
+    trace(kind, args);
     await OPERATIONS[kind](world, args);
     if (kind === 'remind' || kind === 'order')
       dueAtMs = Math.max(dueAtMs, nowMs() + Number(args.ms));
   }
-  trace('> heal');
+  trace('heal');
   await fleet.recovered;
   await client.limitRuns(RUNS_MAX);
   await world.sleep(Math.max(0, dueAtMs - nowMs()));
   await awaitWork(world);
   await endSchedules(world);
   await client.probe();
-  trace('> final deploy');
+  trace('final deploy');
   history.finalDeployAtMs = nowMs();
   await client.deploy(
     finalVersion([...history.versions.values()]),
