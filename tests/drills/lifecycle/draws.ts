@@ -7,9 +7,9 @@ import type { Job, Step } from './scenario.ts';
 const DEPTH_MAX = 2;
 
 export class Draws {
-  workflows: WorkflowName[];
+  readonly workflows: WorkflowName[];
   readonly #random: Random;
-  #steps: Step['kind'][];
+  readonly #steps: Step['kind'][];
   #jobs = 0;
   #work = 0;
 
@@ -23,12 +23,6 @@ export class Draws {
       ...this.some(this.some(['mail', 'patch', 'abort', 'timeout'] as const)),
       ...this.some(['credit', 'spawn'] as const),
     ];
-  }
-
-  /** Leaves out the workflows and steps that need virtual actors. */
-  avoidActors(): void {
-    this.workflows = ['plain'];
-    this.#steps = this.#steps.filter((kind) => kind !== 'credit');
   }
 
   useTills(): void {

@@ -9,35 +9,28 @@ const LONG_MS = 86_400_000;
 export function generateScenario(seed: number): Scenario {
   const draws = new Draws(seed);
   const members = draws.pick([0, 0, 1, 1, 3]);
-  // Outside a cluster, a simulated node has its virtual actors in memory. It can therefore either
-  // restart, or use flow control and schedules.
-  const mayRestart = members > 0 || draws.chance(0.4);
-  const hasActors = members > 0 || !mayRestart;
-  if (!hasActors) draws.avoidActors();
-  const hasTills = hasActors && draws.chance(0.4);
+  const hasTills = draws.chance(0.4);
   if (hasTills) draws.useTills();
   const always = ['start', 'wait', ...(hasTills ? ['remind', 'send'] : [])];
   const kinds = [...new Set([...always, ...draws.some(Object.keys(OPERATIONS))])]
     .filter((kind) => hasTills || !OPERATIONS[kind].needsTills)
-    .filter((kind) => mayRestart || !OPERATIONS[kind].restartsNode)
     .flatMap((kind) => Array<string>(OPERATIONS[kind].weight).fill(kind));
   const operation = (kind: string) => ({ kind, ...OPERATIONS[kind].draw(draws) });
   const succeededMs = draws.pick([SHORT_MS, LONG_MS]);
   const scenario: Scenario = {
     seed,
     members,
-    hasInvoice: !mayRestart || draws.chance(0.75),
+    hasInvoice: draws.chance(0.75),
     keep: { succeededMs, failedMs: draws.pick([succeededMs, LONG_MS]) },
-    ...(hasActors &&
-      draws.chance(0.1) && { scheduledRunMs: draws.pick([5_000, 130_000, 190_000]) }),
+    ...(draws.chance(0.1) && { scheduledRunMs: draws.pick([5_000, 130_000, 190_000]) }),
     operations: [
       operation('start'),
       ...draws.list(8, hasTills ? 36 : 24, () => operation(draws.pick(kinds))),
     ],
   };
-  if (hasActors && draws.chance(0.5)) scenario.limitsShip = true;
+  if (draws.chance(0.5)) scenario.limitsShip = true;
   if (hasTills) scenario.hasTills = true;
-  if (hasActors && draws.chance(hasTills ? 0.7 : 0.3)) scenario.hasSubscribers = true;
+  if (draws.chance(hasTills ? 0.7 : 0.3)) scenario.hasSubscribers = true;
   if (scenario.scheduledRunMs) {
     const period = { kind: 'wait', ms: SCHEDULE_PERIOD_MS };
     scenario.operations = [period, ...scenario.operations, period, period];

@@ -12,7 +12,6 @@ import { hasLabel, labelsOfJob, throughJob } from './through-job.ts';
 export interface OperationType<Args = object> {
   /** How often it is drawn, relative to the others. */
   readonly weight: number;
-  readonly restartsNode?: true;
   readonly needsTills?: true;
   readonly draw: (draws: Draws) => Args;
   /** It must be valid in any state, because shrinking removes the operations before it. */
@@ -284,13 +283,11 @@ export const OPERATIONS = {
   }),
   crash: define({
     weight: 1,
-    restartsNode: true,
     draw: aDowntime,
     apply: ({ fleet }, { node, ms }) => fleet.takeDown(node, 'crash', ms),
   }),
   'crash after call': define({
     weight: 1,
-    restartsNode: true,
     draw: (draws) => ({ ...aDowntime(draws), afterMs: draws.between(0, 12) }),
     apply: async (world, { node, ms, afterMs }) => {
       await world.fleet.recovered;
@@ -311,7 +308,6 @@ export const OPERATIONS = {
   }),
   deploy: define({
     weight: 2,
-    restartsNode: true,
     draw: (draws) => ({
       ...aDowntime(draws),
       release: draws.pick(RELEASES),
