@@ -382,6 +382,7 @@ export class ClusterRuns implements RunControl {
         : send,
       isRepeatable: isKeyed || accessOf(operation) !== 'change',
       isWriting: () => accessOf(operation) !== 'read',
+      answerMs: operation === 'upgrade' ? UPGRADE_MS : undefined,
     });
     // A run that waits for space records nothing else, so the request times out.
     const full = !result.ok && UNAVAILABLE.has(result.error.code) ? fullStorage() : undefined;

@@ -39,6 +39,8 @@ export interface OwnerRequest<T> {
   readonly isWriting: () => boolean;
   /** How long the request waits for a working owner, if not for the usual time. */
   readonly waitMs?: number | undefined;
+  /** How long the owner may take to answer, if it waits for more than a write. Default: `waitMs`. */
+  readonly answerMs?: number | undefined;
   /** Returns whether the request outlasts any outage, and ends only when this node stops. */
   readonly isPatient?: () => boolean;
 }
@@ -159,7 +161,7 @@ export class RunRouter {
     const { node, clock, outage, isStopping } = this.#parts;
     const giveUp = new AbortController();
     const partition = partitions.of(request.key);
-    const untilMs = clock.monotonicMs() + (request.waitMs ?? WAIT_MS);
+    const untilMs = clock.monotonicMs() + (request.answerMs ?? request.waitMs ?? WAIT_MS);
     const { promise, resolve, reject } = Promise.withResolvers<Result<T>>();
     const stopWatching = partitions.onChange(() => {
       const late =
