@@ -19,11 +19,12 @@ await sweep({
   bugs: PLANTED_BUGS,
   generate: generateScenario,
   prepare: async () => execute.bind(undefined, await buildReleases()),
-  countsOf: ({ reports, calls, repairs, events, downtimes }: History) => ({
+  countsOf: ({ reports, calls, repairs, events, downtimes, hits }: History) => ({
     runs: reports.size,
     calls: calls.length,
     'actor repairs': repairs.length,
     'failure events': events.length,
     downtimes: downtimes.length,
+    'hits of faults': hits.length,
   }),
 });

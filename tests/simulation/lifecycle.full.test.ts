@@ -169,6 +169,37 @@ describe.for([1, 3])('when each of %i nodes is killed', (members) => {
   });
 });
 
+describe.for([{ tool: 'ship' }, { actorKind: 'wallet' }])(
+  'a fault of the calls to %j',
+  (callee) => {
+    const steps = [{ kind: 'call', tool: 'ship', ms: 0 }, { kind: 'credit' }];
+    const starts = ['acme', 'globex'].map((tenant, at) => ({
+      kind: 'start',
+      workflow: 'plain',
+      tenant,
+      jobs: [{ id: `j${at + 1}`, key: 'a', rounds: [steps] }],
+    }));
+
+    it.for(['slow-calls', 'failing-calls', 'hanging-calls', 'lost-answers'])(
+      'hits the run of its tenant alone with %s, and violates no rule',
+      async (fault) => {
+        const attributes = fault === 'slow-calls' ? { delayMs: 2_000 } : {};
+        const scope = { ...callee, workflow: 'plain', tenant: 'acme' };
+        const operations = [
+          { kind: 'break calls', fault, scope, attributes, forMs: 3_000 },
+          ...starts,
+        ];
+        const scenario = { seed: 1, members: 0, hasInvoice: true, keep: {}, operations };
+        const { history, violations } = await execute(releases, scenario);
+        expect(violations).toEqual([]);
+        const hit = new Set(history.hits.map(({ runId }) => runId));
+        expect([...hit]).toEqual([history.latest('j1').run.runId]);
+        expect(history.latest('j2').run.state).toBe('succeeded');
+      },
+    );
+  },
+);
+
 describe('the lifecycle model', () => {
   it('repeats a scenario exactly', async () => {
     const scenario = {

@@ -8,6 +8,7 @@ const DEPTH_MAX = 2;
 
 export class Draws {
   readonly workflows: WorkflowName[];
+  readonly actorKinds = ['wallet'];
   readonly #random: Random;
   readonly #steps: Step['kind'][];
   #jobs = 0;
@@ -27,6 +28,7 @@ export class Draws {
 
   useTills(): void {
     this.#steps.push('book');
+    this.actorKinds.push('till', 'till');
   }
 
   chance(probability: number): boolean {

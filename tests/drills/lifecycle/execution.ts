@@ -1,6 +1,8 @@
 /** Executes a scenario on virtual time, ends its faults, lets the runs settle and applies the rules. */
+import type { ApplicationHit } from '../../../actors/index.ts';
 import type { SimulatedTime } from '../../../chaos/environment/index.ts';
 import { sleep } from '../../../contracts/index.ts';
+import { awaitCallFaults, resumeAfterLosses } from './call-faults.ts';
 import { Client } from './client.ts';
 import { type Fleet, SCHEDULE } from './fleet.ts';
 import { History } from './history.ts';
@@ -51,7 +53,16 @@ export async function execute(
       history.calls.push(call);
       traceOf(call.tool)(call.path, call.hasEffect ? call.signal : 'outage');
     });
-    const fleet = startFleet({ history, releases, services, start });
+    const onHit = ({ id, fault, subject, runId }: ApplicationHit): void => {
+      history.hits.push({
+        cause: history.callFaults[id],
+        subject,
+        runId,
+        atMs: time.clock.wallMs(),
+      });
+      traceOf('fault')(`${fault} hits ${subject}`, runId);
+    };
+    const fleet = startFleet({ history, releases, services, start, onHit });
     const client = new Client(fleet, history, time, traceOf('client'));
     const world = { fleet, client, services, history, time, sleep: (ms) => sleep(time.timers, ms) };
     await play(world, releases, traceOf('operation'));
@@ -74,6 +85,7 @@ async function play(world: World, { subscribers }: Releases, trace: Trace): Prom
   await heal(world);
   if (hasTills) await healTills(world);
   await settle(world);
+  if (await resumeAfterLosses(world)) await settle(world, world.time.clock.wallMs());
   if (world.history.requests.some(({ kind }) => kind === 'update')) {
     await OPERATIONS['repeat updates'].apply(world, {});
     await settle(world);
@@ -97,10 +109,11 @@ async function keepObserving(world: World): Promise<never> {
   }
 }
 
-/** Ends the outage, deploys every tool, resumes what the operator has paused and stops the schedule. */
+/** Ends the outage, waits out the faults of calls, deploys every tool, resumes what the operator has paused and stops the schedule. */
 async function heal(world: World): Promise<void> {
   const { fleet, services, history, time } = world;
   services.isDown = false;
+  await awaitCallFaults(world);
   for (const [at, { deployment }] of fleet.replicas.entries())
     if (!deployment.hasInvoice)
       await fleet.takeDown(at, 'close', 100, { ...deployment, hasInvoice: true });
@@ -114,13 +127,13 @@ async function heal(world: World): Promise<void> {
 }
 
 /** Waits until two observations in a row find the runs at rest, or until they make no progress. */
-async function settle(world: World): Promise<void> {
+async function settle(world: World, sinceMs = world.history.healedAtMs): Promise<void> {
   const { client, history, time } = world;
   const isAtRest = () => runsSettle(history).next().done;
   for (let quiet = 0; quiet < 2;) {
     const { length } = history.calls;
     await world.sleep(OBSERVE_MS / 2);
-    const lastMs = Math.max(history.healedAtMs, history.calls.at(-1)?.fromMs ?? 0);
+    const lastMs = Math.max(sinceMs, history.calls.at(-1)?.fromMs ?? 0);
     const isStalled = time.clock.wallMs() > lastMs + STALLED_MS;
     const isRead = (isStalled || isAtRest()) && (await client.observe('unfinished'));
     quiet = isRead && (isStalled || isAtRest()) && history.calls.length === length ? quiet + 1 : 0;

@@ -1,5 +1,6 @@
 /** The operator's view of the simulated nodes: which of them take requests, what each has deployed, and when each was down. */
-import type { NodeProcess } from '../../../chaos/index.ts';
+import type { ApplicationHit } from '../../../actors/index.ts';
+import type { FaultEvent, FaultRunner, NodeProcess } from '../../../chaos/index.ts';
 import { type NodeId, sleep } from '../../../contracts/index.ts';
 import type { Program } from '../../../entry/test-kit/scenarios/simulation/cluster.ts';
 import type { Simulation } from '../../../entry/test-kit/scenarios/simulation/simulation.ts';
@@ -20,6 +21,7 @@ export interface FleetParts {
     Partial<Pick<ProgramParts, 'hosted'>>;
   readonly services: Pick<Services, 'toolsOf'> & Partial<Pick<Services, 'actorsOf'>>;
   readonly start: StartNode;
+  readonly onHit?: (hit: ApplicationHit) => void;
 }
 
 interface Replica {
@@ -89,7 +91,8 @@ export class Fleet {
   }
 
   onReady({ id, node, ports }: NodeProcess): void {
-    const { history } = this.#parts;
+    const { history, onHit } = this.#parts;
+    if (onHit) node.faults.application.onHit(onHit);
     const replica = this.#replicaOf(id);
     replica.node = node;
     if (replica.deployment.hasInvoice)
@@ -131,10 +134,13 @@ export class Fleet {
     const fromMs = clock.wallMs();
     history.downtimes.push({ kind: 'election', fromMs, untilMs: fromMs + forMs });
     const attributes = { allStreams: 1, commits: 0 };
-    const { heal } = this.#simulation.inject([
-      { atMs: 0, fault: 'lose-quorum', target: 'cluster', attributes, forMs },
-    ]);
+    const { heal } = this.inject({ fault: 'lose-quorum', target: 'cluster', attributes, forMs });
     this.recovered = sleep(timers, forMs).then(heal);
+  }
+
+  /** Starts a fault of the simulator's table before any time passes. */
+  inject(event: Omit<FaultEvent, 'atMs'>): FaultRunner {
+    return this.#simulation.inject([{ ...event, atMs: 0 }]);
   }
 
   deployedReleases(): number[] {
@@ -155,9 +161,7 @@ export class Fleet {
     } else {
       // The fault `stop-node` would kill a node that needs longer than `ms` to close.
       if (kind === 'close') await node.close();
-      this.#simulation.inject([
-        { atMs: 0, fault: 'crash-node', target: replica.id, attributes: {}, forMs: ms },
-      ]);
+      this.inject({ fault: 'crash-node', target: replica.id, attributes: {}, forMs: ms });
       await nextReady(replica);
     }
     this.#replacedRelease = undefined;

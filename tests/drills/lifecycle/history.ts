@@ -2,6 +2,7 @@
 import type {
   ActorFailingEvent,
   ActorRepair,
+  ApplicationFault,
   FailingWork,
   RunFailedEvent,
   SkeinError,
@@ -60,6 +61,18 @@ export interface Downtime extends Period {
   readonly kind: 'crash' | 'close' | 'drain' | 'election';
 }
 
+/** A period in which the calls in a scope are slow, fail, hang or lose their answers. */
+export type CallFault = Period & Pick<ApplicationFault, 'fault' | 'scope'>;
+
+/** One effect of a fault on a call or a turn, as its node reports it. */
+export interface Hit {
+  readonly cause: CallFault;
+  /** The name of a tool, or `KIND/KEY.METHOD`. */
+  readonly subject: string;
+  readonly runId: string | undefined;
+  readonly atMs: number;
+}
+
 /** An attempt of a till at a piece of work. */
 export interface Turn {
   readonly key: string;
@@ -104,6 +117,9 @@ export class History {
   readonly calls: Call[] = [];
   readonly requests: Request[] = [];
   readonly downtimes: Downtime[] = [];
+  /** In the order of their injection. */
+  readonly callFaults: CallFault[] = [];
+  readonly hits: Hit[] = [];
   /** From each acknowledged pause of `ship` until the first request to resume it. */
   readonly toolPauses: Period[] = [];
   /** The latest report of each run, including the runs that retention has deleted since. */
@@ -183,6 +199,21 @@ export class History {
 
   callsOf({ run }: Report): Call[] {
     return this.calls.filter(({ runId }) => runId === run.runId);
+  }
+
+  /** Returns the hits of one fault on a run's calls. */
+  hitsOn(runId: string, fault: CallFault['fault']): Hit[] {
+    // A run whose ID has been reused has an alias.
+    const [id] = runId.split(' ');
+    return this.hits.filter((hit) => hit.runId === id && hit.cause.fault === fault);
+  }
+
+  /** Returns when the node let a call go. A fault may then have held it on its way to its tool. */
+  sentAtMs({ runId, tool, fromMs }: Call): number {
+    const held = this.hitsOn(runId, 'hanging-calls').find(
+      ({ subject, cause }) => subject === tool && Math.abs(fromMs - cause.untilMs) < 1,
+    );
+    return held?.atMs ?? fromMs;
   }
 
   /** Returns when a run's code started, if it has. */

@@ -1,5 +1,6 @@
 /** What clients, operators and the environment do. To add an operation, add an entry to the table. */
 
+import { BREAK_CALLS } from './call-faults.ts';
 import type { Draws } from './draws.ts';
 import type { World } from './execution.ts';
 import { isOpen } from './history.ts';
@@ -213,6 +214,7 @@ export const OPERATIONS = {
       services.isDown = true;
     },
   }),
+  'break calls': BREAK_CALLS,
   'pause tool': define({
     weight: 1,
     draw: () => ({}),

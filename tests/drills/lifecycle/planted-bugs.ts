@@ -108,6 +108,18 @@ const publishing = (change: (event: AcceptedEvent) => AcceptedEvent | false): St
     };
     return {};
   });
+/** Applies each fault of calls to all tenants. */
+const ignoresTenantsOfFaults = withNode(({ faults }) => ({
+  faults: overriding(faults, {
+    application: {
+      onHit: (listener) => faults.application.onHit(listener),
+      set: (all) =>
+        faults.application.set(
+          all.map(({ scope: { tenant: _, ...scope }, ...fault }) => ({ ...fault, scope })),
+        ),
+    },
+  }),
+}));
 let eventIds = 0;
 
 const CHARGE: Step = { kind: 'call', tool: 'charge', ms: 2_000 };
@@ -273,6 +285,16 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
     FAIL,
     SUBSCRIBED,
   ),
+  faultsStayInScope: bug(ignoresTenantsOfFaults, [
+    {
+      kind: 'break calls',
+      fault: 'failing-calls',
+      scope: { tool: 'charge', tenant: 'globex' },
+      attributes: { share: 1 },
+      forMs: 3_000,
+    },
+    starting('plain', 1, CHARGE),
+  ]),
   runsSettle: bug(
     withRuns(() => ({ resume: acknowledge })),
     [starting('plain', 1, AWAIT), { kind: 'pause', job: 'j1' }],

@@ -1,4 +1,5 @@
 /** Gives work to the tills of one tenant, and repairs them. */
+import { INJECTED_FAILURE } from '../../../actors/faults/application-faults.ts';
 import { type ActorRepair, type Result, valueIn, within } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import type { Draws } from './draws.ts';
@@ -87,7 +88,9 @@ const onFailingWork = (action: 'retry' | 'discard') =>
     apply: async (world, { key, at, afterMs = 0 }) => {
       await world.sleep(afterMs);
       const listed = await listFailing(world, key);
-      const { trigger, id, work } = listed[at % listed.length] ?? {};
+      const { trigger, id, work, reason } = listed[at % listed.length] ?? {};
+      // An injected failure does not name its work, so the rules could not excuse the loss of that.
+      if (action === 'discard' && reason?.includes(INJECTED_FAILURE)) return;
       if (id) await repair(world, key, { action, [trigger]: id }, work);
     },
   });

@@ -3,6 +3,7 @@ import type { History } from '../history.ts';
 import * as actorRepairs from './actor-repairs.ts';
 import * as effects from './effects.ts';
 import * as failureEvents from './failure-events.ts';
+import * as faultScopes from './fault-scopes.ts';
 import * as flowControl from './flow-control.ts';
 import * as liveness from './liveness.ts';
 import * as messages from './messages.ts';
@@ -32,6 +33,7 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...traces,
   ...actorRepairs,
   ...failureEvents,
+  ...faultScopes,
   ...liveness,
 };
 

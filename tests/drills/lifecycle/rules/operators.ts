@@ -1,5 +1,5 @@
 /** An acknowledged pause or cancellation holds for the whole chain of continuations. */
-import { type History, isOpen, type Request } from '../history.ts';
+import { type Call, type History, isOpen, type Request } from '../history.ts';
 
 /** A call that was recorded before the request may still be on its way to its tool. */
 const LATENCY_MS = 500;
@@ -15,8 +15,9 @@ function callAfter(
     (each) => each.job === job && each.fromMs >= untilMs && liftedBy.includes(each.kind),
   );
   const call = calls.find(
-    ({ runId, fromMs }) =>
-      history.reports.get(runId)?.input.id === job && fromMs > untilMs + LATENCY_MS,
+    (each) =>
+      history.reports.get(each.runId)?.input.id === job &&
+      history.sentAtMs(each) > untilMs + LATENCY_MS,
   );
   return lifted && call && lifted.fromMs <= call.fromMs ? undefined : call;
 }
@@ -28,10 +29,19 @@ export function* pausesHold(history: History) {
   }
 }
 
+/** Returns whether a call may have lost an attempt between its first and a later one. */
+function wasLostBefore(history: History, first: Call, later: Call): boolean {
+  const isBetween = (atMs: number): boolean => first.fromMs <= atMs && atMs <= later.fromMs;
+  return history
+    .hitsOn(later.runId, 'lost-answers')
+    .some(({ subject, atMs }) => subject === later.tool && isBetween(atMs));
+}
+
 export function* cancellationsHold(history: History) {
-  // An idempotent call that a crash has cut off is repeated, so that the code learns its result.
+  // An idempotent call that a crash has cut off, or whose answer was lost, is repeated, so that the code learns its result.
   const newCalls = history.calls.filter((call, at, all) => {
     const earlier = all.slice(0, at).filter(({ path }) => path === call.path);
+    if (earlier.length > 0 && wasLostBefore(history, earlier[0], call)) return false;
     // The crash may have come between the record of the first attempt and its tool.
     return earlier.length === 0 ? call.attempt === 1 : !earlier.some(({ hasEffect }) => hasEffect);
   });

@@ -1,19 +1,26 @@
 /** Runs and requests end as their callers can expect. */
+import { INJECTED_FAILURE } from '../../../../actors/faults/application-faults.ts';
 import { type History, isOpen, isRecorded, nameOf, type Report } from '../history.ts';
 import { limitsOf } from '../releases.ts';
 import { stepsOf } from '../scenario.ts';
 import { outageTimeIn } from '../services.ts';
+
+/** An operator cancels a run, and so does the failure of an ancestor. */
+const isCancelled = (history: History, report: Report): boolean =>
+  history.requestsFor(report, 'cancel').length > 0 ||
+  history.failures.some((other) => report.input.id.startsWith(`${other.input.id}/`));
 
 function hasCause(history: History, report: Report): boolean {
   const { run, input, error, workflow } = report;
   const children = history.failures.filter((child) => child.workflow.parent === run.runId);
   // The failure of a child is judged by itself.
   if (children.some((child) => !child.input.isTimed && child.run.code === run.code)) return true;
+  if (error.includes(INJECTED_FAILURE))
+    return history.hitsOn(run.runId, 'failing-calls').length > 0;
   switch (run.code) {
     case 'RUN_CANCELLED':
       return (
-        history.requestsFor(report, 'cancel').length > 0 ||
-        history.failures.some((other) => input.id.startsWith(`${other.input.id}/`)) ||
+        isCancelled(history, report) ||
         (limitsOf(run.plan).debounce !== undefined && !(history.startOf(report) < run.changedAtMs))
       );
     case 'RUN_EXPIRED':
@@ -23,11 +30,15 @@ function hasCause(history: History, report: Report): boolean {
     case 'EFFECT_UNKNOWN':
       return (
         history.requestsFor(report, 'cancel').length > 1 ||
+        history.hitsOn(run.runId, 'lost-answers').length > 0 ||
         history.downtimes.some(
           ({ kind, fromMs }) =>
             kind === 'crash' && run.startedAtMs <= fromMs && fromMs <= run.changedAtMs,
         )
       );
+    case 'PEER_LOST':
+      // A run that is being cancelled does not wait for an actor's answers to arrive again.
+      return isCancelled(history, report) && history.hitsOn(run.runId, 'lost-answers').length > 0;
     case 'WORKFLOW_DEADLOCKED':
       return workflow.parent !== null && limitsOf(run.plan).concurrency !== undefined;
     case 'SKILL_NOT_FOUND':
@@ -38,7 +49,7 @@ function hasCause(history: History, report: Report): boolean {
   }
 }
 
-/** A deploy, a drain and retention are no cause. A crash is one only for an effect in doubt. */
+/** A deploy, a drain and retention are no cause. A crash or a lost answer is one only for an effect in doubt. */
 export function* failuresHaveCauses(history: History) {
   for (const report of history.failures)
     if (!hasCause(history, report))
@@ -110,8 +121,8 @@ export function* requestsAreServed(history: History) {
   const judged = ['RUN_CONFLICT', 'RUN_NOT_FOUND', 'WORKFLOW_DIVERGED', 'UPGRADE_REFUSED'];
   for (const { kind, job, error, fromMs, untilMs } of history.requests) {
     if (!error || (judged.includes(error.code) && !kind.endsWith('start'))) continue;
-    const isCancelled = history.requests.some((each) => each.kind === 'cancel' && each.job === job);
-    if (isRecorded(error) || (kind === 'update' && error.code === 'RUN_CANCELLED' && isCancelled))
+    const hasCancel = history.requests.some((each) => each.kind === 'cancel' && each.job === job);
+    if (isRecorded(error) || (kind === 'update' && error.code === 'RUN_CANCELLED' && hasCancel))
       continue;
     if (!error.retryable || !history.isDisturbed(fromMs, untilMs))
       yield `${kind} of ${job} failed with ${error.code}: ${error.message}`;

@@ -7,6 +7,10 @@ const IN_FLIGHT_MS = 1_000;
 
 const shipments = ({ calls }: History) => calls.filter(({ tool }) => tool === 'ship');
 
+/** The calls that a fault has held reach the service together, after they have passed the rate limit and any pause. */
+const sentShipments = (history: History) =>
+  shipments(history).filter((call) => history.sentAtMs(call) === call.fromMs);
+
 export function* toolConcurrencyHolds(history: History) {
   if (!history.scenario.limitsShip) return;
   const calls = shipments(history);
@@ -20,14 +24,14 @@ export function* toolConcurrencyHolds(history: History) {
 export function* toolRateHolds(history: History) {
   if (!history.scenario.limitsShip) return;
   const { limit, per } = SHIP_LIMITS.rateLimit;
-  const calls = shipments(history);
+  const calls = sentShipments(history);
   for (const [at, { path, fromMs }] of calls.entries())
     if (fromMs - (calls[at - limit]?.fromMs ?? -Infinity) < per)
       yield `ship at ${path} was called after ${limit} others within ${per} ms`;
 }
 
 export function* pausedToolsGetNoCalls(history: History) {
-  for (const { path, fromMs } of shipments(history)) {
+  for (const { path, fromMs } of sentShipments(history)) {
     const isPaused = history.toolPauses.some(
       (pause) => pause.fromMs + IN_FLIGHT_MS < fromMs && fromMs < pause.untilMs,
     );
