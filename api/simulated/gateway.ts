@@ -75,9 +75,9 @@ export class SimulatedGateway {
   async #schedule(id: string, action: string | undefined, definition: unknown): Promise<unknown> {
     if (action === 'delete') return this.#trigger('deleteSchedule', { id });
     type View = Parameters<typeof statusOf>[0];
-    const view = await (definition
+    const view = await (action === undefined && definition
       ? this.#trigger<View>('setSchedule', { id, definition })
-      : this.#trigger<View>('controlSchedule', { id, action: 'get' }));
+      : this.#trigger<View>('controlSchedule', { id, action: action ?? 'get' }));
     return statusOf(view, { role: 'admin' });
   }
 

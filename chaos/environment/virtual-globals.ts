@@ -23,6 +23,8 @@ export interface Globals {
   readonly hold: (work: Promise<unknown>) => void;
   /** Throws, because `what` would leave the simulation. */
   readonly refuse: (what: string) => never;
+  /** Receives a rejection that nothing handles, which would otherwise end the process. */
+  readonly onUnhandled: ((thrown: unknown) => void) | undefined;
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: The replaced functions have many signatures.
@@ -109,7 +111,23 @@ const randomBytes: Replacement = ({ random }, size: number, done?: Callback) => 
   return done ? queueMicrotask(() => done(null, bytes)) : bytes;
 };
 
-const REPLACEMENTS: readonly (readonly [owner: object, name: string, Replacement])[] = [
+type Replaced = readonly [owner: object, name: string, Replacement];
+
+/** Node.js can be built without Temporal. */
+function temporalReplacements(): readonly Replaced[] {
+  const { Now, Instant } = Reflect.get(globalThis, 'Temporal') ?? {};
+  if (!Now) return [];
+  const zoned = (zone = Now.timeZoneId()) => Now.instant().toZonedDateTimeISO(zone);
+  return [
+    [Now, 'instant', () => Instant.fromEpochMilliseconds(Date.now())],
+    [Now, 'zonedDateTimeISO', (_, zone) => zoned(zone)],
+    [Now, 'plainDateTimeISO', (_, zone) => zoned(zone).toPlainDateTime()],
+    [Now, 'plainDateISO', (_, zone) => zoned(zone).toPlainDate()],
+    [Now, 'plainTimeISO', (_, zone) => zoned(zone).toPlainTime()],
+  ];
+}
+
+const REPLACEMENTS: readonly Replaced[] = [
   ...[globalThis, timers].flatMap((owner) => [
     [owner, 'setTimeout', timer(false)] as const,
     [owner, 'setInterval', timer(true)] as const,
@@ -117,6 +135,7 @@ const REPLACEMENTS: readonly (readonly [owner: object, name: string, Replacement
   [timerPromises, 'setTimeout', sleep],
   [AbortSignal, 'timeout', timeoutSignal],
   [Date, 'now', ({ wallMs }) => Math.floor(wallMs())],
+  ...temporalReplacements(),
   [performance, 'now', ({ elapsedMs }) => elapsedMs()],
   [Math, 'random', ({ random }) => random.next()],
   [crypto, 'randomUUID', randomUuid],
@@ -166,6 +185,13 @@ export function installVirtualGlobals(): Disposable {
         apply: (real, _, [given]) =>
           given instanceof VirtualTimeout ? given.close() : real(given),
       });
+  replace(process, 'emit', {
+    apply: (real, self, args) => {
+      const report = args[0] === 'unhandledRejection' ? current.getStore()?.onUnhandled : undefined;
+      report?.(args[1]);
+      return report !== undefined || Reflect.apply(real, self, args);
+    },
+  });
   replace(globalThis, 'Date', {
     construct: (real, args, target) =>
       Reflect.construct(real, args.length === 0 ? [Date.now()] : args, target),

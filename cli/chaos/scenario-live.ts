@@ -80,7 +80,7 @@ async function run(
     isKept = report.verdict === 'failed';
     return report.verdict === 'passed' ? 0 : 1;
   } finally {
-    if (!isKept) printNote(`deleting ${tenants}`);
+    if (!isKept) printNote(`deleting ${tenants}, which takes about a minute`);
     await application.close({ erases: !isKept }).catch((thrown) => {
       isKept = true;
       printNote(`warning: ${reasonOf(thrown)}`);

@@ -153,6 +153,8 @@ function showReport(report: ScenarioReport, rate: string, flags: SimulationFlags
     printLine(`No seed reached ${unreached.length} of ${sites} calls, signals and catch blocks:`);
     printTable(unreached.map(({ at, what }) => [`  ${at}`, what]));
   } else printLine(`The seeds reached all ${sites} calls, signals and catch blocks.`);
+  for (const [how, count] of Object.entries(report.failedRuns).sort())
+    printLine(`${counted(count, 'run')} failed: ${how}`);
   for (const name of skipped) printLine(`skipped, because a probe needs a live cluster: ${name}`);
   for (const what of noEffect) printLine(red(what));
   const some = failedSeeds.slice(0, SEEDS_SHOWN).join(', ');

@@ -46,6 +46,13 @@ it("duplicates one tenant's events and signals, unless they have an ID or a key"
   });
 });
 
+it('duplicates the events that start the workflow which the fault names', async () => {
+  const load = (app) => Promise.all([app.publish('paid', 'a'), app.publish('unheard')]);
+  const faults = [always('duplicate-messages', { workflow: 'thank' })];
+  const { timeline } = await play(() => ({ tools: recordingTools([]), load }), { faults });
+  expect(timeline.join().match(/(?<=duplicate-messages hits publish )\w+/g)).toEqual(['paid']);
+});
+
 it('delays calls to actors only if the fault names their kind', async () => {
   const tookSeconds = async (scope) => {
     const took = [];

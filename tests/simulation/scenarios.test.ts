@@ -145,10 +145,11 @@ describe('the application', () => {
 
 describe("the scenario's own code", () => {
   const draws = async (app) => {
-    await app.publish('unheard');
+    await app.actor('account', 'a').call.read();
     await sleep(Math.random() * 1_000);
     await crypto.subtle.digest('SHA-256', await readFile(import.meta.filename));
-    return [Math.random(), randomUUID(), crypto.randomUUID(), Date.now(), new Date()];
+    const times = [Date.now(), new Date(), Temporal.Now.plainDateTimeISO().toString()];
+    return [Math.random(), randomUUID(), crypto.randomUUID(), ...times];
   };
 
   it('gets time and randomness from the seed, also after reading a file', async () => {
@@ -171,7 +172,7 @@ describe("the scenario's own code", () => {
   ])('is reported if it has %s, even if it hides the error', async (what, act) => {
     const load = async (app) => {
       await (async () => act())().catch(() => undefined);
-      await app.publish('unheard');
+      await app.actor('account', 'a').call.read();
     };
     const { violations } = await play(() => ({ load }));
     expect(violations).toEqual([
@@ -181,7 +182,7 @@ describe("the scenario's own code", () => {
 
   it('is reported if it keeps state between executions', async () => {
     let executions = 0;
-    const setUp = () => ({ load: (app) => app.publish('unheard', executions++) });
+    const setUp = () => ({ load: (app) => app.actor('account', 'a').call.add(executions++) });
     const { failures } = await sweep(setUp, { isTwice: true });
     expect(failures).toMatchObject([{ invariant: 'the seed determines the execution' }]);
   });
@@ -201,7 +202,7 @@ describe('a scenario does not pass', () => {
       d: { command: ['false'] },
     };
     const { violations, skipped } = await play(() => ({
-      load: (app) => app.publish('unheard'),
+      load: (app) => app.actor('account', 'a').call.read(),
       invariants,
     }));
     expect(violations).toEqual([
@@ -228,7 +229,25 @@ describe('a scenario does not pass', () => {
     const load = () => Promise.reject(new TypeError('typo'));
     expect(await invariantsOf({ load })).toEqual([
       'the load does not throw: client 1: TypeError: typo',
-      'the scenario causes work: no request succeeded, and no tool was called',
+      'the scenario causes work: no client reached a run or an actor, and no tool was called',
+    ]);
+  });
+
+  it('if its clients reach no run and no actor', async () => {
+    const before = (app) => app.actor('account', 'a').call.read();
+    expect(await invariantsOf({ before, load: (app) => app.publish('typo') })).toEqual([
+      expect.stringContaining('the scenario causes work'),
+    ]);
+  });
+
+  it('if an invariant returns 0, or a rejection is not handled', async () => {
+    const load = async (app) => {
+      await app.actor('account', 'a').call.read();
+      void Promise.reject(new RangeError('forgotten'));
+    };
+    expect(await invariantsOf({ load, invariants: { some: () => 0 } })).toEqual([
+      'the load does not throw: unhandled rejection: RangeError: forgotten',
+      'some: it returned 0',
     ]);
   });
 
@@ -242,19 +261,67 @@ describe('a scenario does not pass', () => {
   });
 });
 
+describe('the invariants are checked after', () => {
+  const mailsOf = async (load, options = {}) => {
+    const calls: string[] = [];
+    const counts: number[] = [];
+    const invariants = { counted: () => void counts.push(calls.length) };
+    const setUp = () => ({ tools: recordingTools(calls), load, invariants });
+    const { violations, virtualMs } = await play(setUp, options);
+    expect(violations).toEqual([]);
+    return { mails: counts[0], virtualMs };
+  };
+
+  it('the runs that flow control holds back', async () => {
+    const load = async (app, { id }) => {
+      await app.start('remind', id);
+      if (id === '1') await app.start('digest', id);
+    };
+    expect((await mailsOf(load, { clients: 3 })).mails).toBe(4);
+  });
+
+  it('a reminder that is due soon, but not one that is due in a day', async () => {
+    const load = (app, { id }) =>
+      app.actor('account', id).call.renewIn(id === '1' ? 15_000 : DAY_MS);
+    expect((await mailsOf(load, { clients: 2 })).mails).toBe(1);
+  });
+
+  it('the schedules have been paused', async () => {
+    const load = async (app) => {
+      await app.schedules.set('often', { workflow: 'thank', every: '1s', input: 'a' });
+      await sleep(3_000);
+    };
+    const { mails, virtualMs } = await mailsOf(load);
+    expect(mails).toBeGreaterThan(1);
+    expect(virtualMs).toBeLessThan(20_000);
+  });
+});
+
+it("shows an actor's turns in the timeline", async () => {
+  const { timeline } = await play(() => ({ load: (app) => app.actor('account', 'a').call.add(2) }));
+  expect(timeline.join('\n')).toMatch(/account\/a +add\(2\) returns 2/);
+});
+
+it('reports the runs that have failed', async () => {
+  const { failedRuns } = await sweep(() => ({ load: (app) => app.start('fail') }), { last: 2 });
+  expect(Object.entries(failedRuns)).toEqual([[expect.stringMatching(/^fail with [A-Z_]+$/), 2]]);
+});
+
 it('reports the calls, signals and catch blocks that no seed has reached', async () => {
   const load = async (app, client) => {
     await placeOrder(app, client);
     await (await app.start('inbox')).signal('close');
+    await app.actor('account', 'a').call.renewIn(DAY_MS);
   };
   const { unreached } = await sweep(() => ({ tools: recordingTools([]), load }));
   expect(unreached.map(({ at, what }) => `${/\w+\.ts:\d+/.exec(at)} ${what}`)).toEqual([
-    'account.ts:9 reminder renew',
     'account.ts:11 start thank',
     'orders.ts:11 catch',
     'orders.ts:12 call refund',
     'orders.ts:22 signal note',
     'orders.ts:28 call mail',
+    'orders.ts:43 call mail',
+    'orders.ts:47 call mail',
   ]);
 });
 

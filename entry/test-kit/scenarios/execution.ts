@@ -7,8 +7,8 @@ import type { MessageFault, ScenarioControls } from '../../../chaos/index.ts';
 import { type FaultScope, reasonOf, sleep } from '../../../contracts/index.ts';
 import type { AroundTool } from '../../app.ts';
 import { ObservedApps } from './observed-app.ts';
-import { isAtRest, whyStuck } from './open-runs.ts';
 import { tenantsOf } from './plan.ts';
+import { settle } from './settling.ts';
 import type { Installation, Stage } from './stage.ts';
 import { shown, type Timeline } from './timeline.ts';
 import type { Invariant, Scenario, ScenarioCode } from './types.ts';
@@ -38,11 +38,8 @@ export interface ExecutionParts {
   readonly onHit: (fault: string, scope: FaultScope) => void;
 }
 
-const POLL_MS = 1_000;
 /** The waits after which a violated invariant is checked again. */
 const RECHECKS_MS = [1_000, 2_000, 4_000, 8_000, 16_000];
-/** This exceeds the retries of ordinary calls and the longest failover. */
-const SETTLE_MS = 600_000;
 const VIOLATIONS_MAX = 20;
 
 export class Execution implements ScenarioControls {
@@ -60,8 +57,7 @@ export class Execution implements ScenarioControls {
   /** Releases change one after another. */
   #changes: Promise<unknown> = Promise.resolve();
   #lastClient: number;
-  #toolCalls = 0;
-  #openCalls = 0;
+  readonly #calls = { started: 0, open: 0 };
 
   constructor(parts: ExecutionParts, clients: number) {
     const { scenario, stage, timeline, onHit } = parts;
@@ -87,6 +83,7 @@ export class Execution implements ScenarioControls {
     const { stage, code } = this.#parts;
     for (const tenant of this.#tenants) await this.#install(tenant, 0);
     await stage.enter('before', () => code.before?.(this.#appOf('scenario')));
+    this.#apps.requests = 0;
   }
 
   /** Starts each of these clients at a time of its own, within `forMs`. */
@@ -121,10 +118,15 @@ export class Execution implements ScenarioControls {
   /** Waits for the clients and for the work that they have caused, and then checks the invariants. */
   async finish(): Promise<void> {
     while (this.#pending.size > 0) await Promise.all(this.#pending);
-    await this.#settle();
-    if (this.#apps.requests + this.#toolCalls === 0)
-      this.violate(BUILT_IN.observes, 'no request succeeded, and no tool was called');
     const { code, stage } = this.#parts;
+    await this.#apps.pauseSchedules();
+    const stuck = await settle(stage, this.#calls);
+    if (stuck.length > 0) this.violate(BUILT_IN.finishes, stuck.slice(0, 3).join('; '));
+    if (this.#apps.requests + this.#calls.started === 0)
+      this.violate(
+        BUILT_IN.observes,
+        'no client reached a run or an actor, and no tool was called',
+      );
     this.#parts.timeline.isPaused = true;
     const patience = this.violations.length > 0 ? [] : [...RECHECKS_MS];
     for (const [name, invariant] of Object.entries(code.invariants)) {
@@ -134,6 +136,10 @@ export class Execution implements ScenarioControls {
       this.#waiting.clear();
     }
   }
+
+  /** Reports a rejection in the scenario's code that nothing has handled. */
+  readonly reportUnhandled = (thrown: unknown): void =>
+    this.violate(BUILT_IN.load, `unhandled rejection: ${describeThrown(thrown)}`);
 
   /** Reports that `finish` has not returned in time. */
   reportUnfinished(): void {
@@ -210,8 +216,8 @@ export class Execution implements ScenarioControls {
     const { runId, attempt } = ctx;
     const call = `${tool}(${shown(input)})${attempt > 1 ? `, attempt ${attempt}` : ''}`;
     const ended = timeline.begin(runId, call, tool);
-    this.#toolCalls++;
-    this.#openCalls++;
+    this.#calls.started++;
+    this.#calls.open++;
     try {
       const output = await stage.enter(`${ctx.idempotencyKey}/${attempt}`, run);
       ended(output === undefined ? 'returns' : `returns ${shown(output)}`);
@@ -221,26 +227,9 @@ export class Execution implements ScenarioControls {
       if (isAssertion(thrown)) this.violate(BUILT_IN.tools, `${call}: ${thrown.message}`);
       throw thrown;
     } finally {
-      this.#openCalls--;
+      this.#calls.open--;
     }
   };
-
-  /** Waits until two looks in a row find the runs at rest, and no tool was called between them. */
-  async #settle(): Promise<void> {
-    const { clock, timers, openRuns } = this.#parts.stage;
-    const untilMs = clock.monotonicMs() + SETTLE_MS;
-    for (let quietAt = -1; ; await sleep(timers, POLL_MS)) {
-      const runs = await openRuns();
-      const isQuiet = this.#openCalls === 0 && runs.every((run) => isAtRest(run, clock.wallMs()));
-      if (isQuiet && quietAt === this.#toolCalls) return;
-      quietAt = isQuiet ? this.#toolCalls : -1;
-      if (clock.monotonicMs() < untilMs) continue;
-      // A run that polls in a loop never rests, and is not stuck either.
-      const stuck = runs.flatMap((run) => whyStuck(run) ?? []);
-      if (stuck.length > 0) this.violate(BUILT_IN.finishes, stuck.slice(0, 3).join('; '));
-      return;
-    }
-  }
 
   /** A reminder or a message between actors may still be on its way, so a violation must persist. */
   async #check(name: string, invariant: Invariant, patience: number[]): Promise<void> {
@@ -248,7 +237,7 @@ export class Execution implements ScenarioControls {
     const check = async (): Promise<string | undefined> => {
       if (typeof invariant !== 'function') return stage.probe?.(invariant);
       const holds = await stage.enter(name, () => invariant(this.#appOf('invariant')));
-      return holds === false ? 'it returned false' : undefined;
+      return holds || holds === undefined ? undefined : `it returned ${shown(holds)}`;
     };
     for (;;) {
       const what = await check().catch(describeThrown);

@@ -94,6 +94,7 @@ export async function explore(
   const failed = new Map<number, Violation>();
   const [hits, reached, skipped] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const injected = new Map<string, FaultEvent>();
+  const failedRuns: Record<string, number> = {};
   let [seeds, virtualMs] = [0, 0];
   await forEachSeed(options, async (seed) => {
     const outcome = await run(optionsOf(seed));
@@ -105,6 +106,7 @@ export async function explore(
     for (const hit of outcome.hits) hits.add(hit);
     for (const at of outcome.reached) reached.add(at);
     for (const name of outcome.skipped) skipped.add(name);
+    for (const how of outcome.failedRuns) failedRuns[how] = (failedRuns[how] ?? 0) + 1;
     virtualMs += outcome.virtualMs;
     seeds++;
     onSeed?.(seeds, failed.size);
@@ -132,6 +134,7 @@ export async function explore(
       .map(({ at, what }) => ({ at, what }))
       .sort((a, b) => a.at.localeCompare(b.at, 'en', { numeric: true })),
     skipped: [...skipped],
+    failedRuns,
     virtualMs,
   };
 }
@@ -181,16 +184,16 @@ export async function shrink(
       onShrink?.(options.seed, parts.length);
       return true;
     };
-    // Most violations need a single client, which halving can miss if the others affect its timing.
-    if (letter === 'c' && some.length > 2)
-      for (const client of some.slice(0, SINGLES_MAX)) if (await stillFails([client])) return;
+    // Most violations need a single fault and client, which halving can miss if the others affect their timing.
+    if (some.length > 2)
+      for (const part of some.slice(0, SINGLES_MAX)) if (await stillFails([part])) return;
     await minimize(some, stillFails);
   };
-  // Removing a fault changes the timing, after which further clients may be needless.
+  // Faults go first, because a single one is more likely to meet a victim among all the clients.
   for (let before = Infinity; violationIn(whole) && parts.length < before;) {
     before = parts.length;
-    await reduce('c');
     await reduce('f');
+    await reduce('c');
   }
   const smallest = await run({ ...options, only: parts, timeline: 'application' });
   const { invariant, what } = violationIn(smallest) ?? violation;

@@ -4,12 +4,13 @@ import type { MessageFault } from '../../../chaos/index.ts';
 import { type FaultScope, isInScope, sleep } from '../../../contracts/index.ts';
 import type { RunHandle } from '../../app.ts';
 import { requireArgument } from '../expectation.ts';
+import { subscribersIn } from './releases.ts';
 import type { Installation, Stage } from './stage.ts';
 import { shown, type Timeline } from './timeline.ts';
 import type { ScenarioApp } from './types.ts';
 
 export interface ObservedAppParts {
-  readonly stage: Pick<Stage, 'timers' | 'random' | 'enter'>;
+  readonly stage: Pick<Stage, 'timers' | 'random' | 'enter' | 'releases'>;
   readonly timeline: Timeline;
   readonly tenants: readonly string[];
   /** Returns the client of the release that the tenant has now. */
@@ -24,11 +25,12 @@ export interface ObservedAppParts {
 const REPEAT_MS_MAX = 2_000;
 
 export class ObservedApps {
-  /** The number of requests that have succeeded. */
+  /** The number of requests that have reached a run or an actor. */
   requests = 0;
   readonly #parts: ObservedAppParts;
   /** The workflow of each run that a client has started, by tenant and ID. */
   readonly #workflows = new Map<string, string>();
+  readonly #schedules = new Map<string, { readonly tenant: string; readonly id: string }>();
 
   constructor(parts: ObservedAppParts) {
     this.#parts = parts;
@@ -36,7 +38,7 @@ export class ObservedApps {
 
   /** `who` names the caller in the timeline. */
   of(who: string, tenant: string): ScenarioApp {
-    const { tenants, appOf } = this.#parts;
+    const { stage, tenants, appOf } = this.#parts;
     const app = (): Installation['app'] => appOf(tenant);
     const schedules = (): ScenarioApp['schedules'] => app().schedules;
     return {
@@ -51,25 +53,38 @@ export class ObservedApps {
       actor: (kind, key) => {
         const actor = app().actor(kind, key);
         const send = (method: string, args: readonly unknown[]): Promise<unknown> =>
-          this.#send(who, { tenant, actorKind: kind }, `call ${kind}/${key}.${method}`, () =>
+          this.#send(who, [{ tenant, actorKind: kind }], `call ${kind}/${key}.${method}`, () =>
             Reflect.apply(Reflect.get(app().actor(kind, key).call, method), undefined, args),
-          );
+          ).then(this.#count);
         const call = new Proxy(actor.call, {
           get: (target, method) =>
             Reflect.get(target, method) && ((...args: unknown[]) => send(String(method), args)),
         });
         return { ...actor, call } as never;
       },
-      publish: (name, payload, options) =>
-        this.#send(who, { tenant }, `publish ${name} ${shown(payload)}`, () =>
+      publish: async (name, payload, options) => {
+        const started = subscribersIn(stage.releases, name).map((workflow) => ({
+          tenant,
+          workflow,
+        }));
+        const what = `publish ${name} ${shown(payload)}`;
+        const event = await this.#send(who, [{ tenant }, ...started], what, () =>
           app().publish(name, payload, options),
-        ),
+        );
+        return event.runs.length > 0 ? this.#count(event) : event;
+      },
       schedules: {
-        set: (id, options) =>
-          this.#observe(who, `set the schedule ${id}`, () => schedules().set(id, options)),
+        set: async (id, options) => {
+          const set = () => schedules().set(id, options);
+          const status = await this.#record(who, `set the schedule ${id}`, set);
+          this.#schedules.set(`${tenant} ${id}`, { tenant, id });
+          return status;
+        },
         get: (id) => schedules().get(id),
-        delete: (id) =>
-          this.#observe(who, `delete the schedule ${id}`, () => schedules().delete(id)),
+        delete: async (id) => {
+          await this.#record(who, `delete the schedule ${id}`, () => schedules().delete(id));
+          this.#schedules.delete(`${tenant} ${id}`);
+        },
       },
       tenant: (name) => {
         requireArgument(tenants.includes(name), 'tenant', {
@@ -81,6 +96,12 @@ export class ObservedApps {
     };
   }
 
+  /** Schedules are part of the load, and the work would never come to rest while they fire. */
+  async pauseSchedules(): Promise<void> {
+    for (const { tenant, id } of this.#schedules.values())
+      await this.#parts.appOf(tenant).schedules.pause(id);
+  }
+
   #run(who: string, tenant: string, id: string): RunHandle {
     const run = (): RunHandle => this.#parts.appOf(tenant).run(id);
     const work = (): FaultScope => ({ tenant, workflow: this.#workflows.get(`${tenant} ${id}`) });
@@ -90,9 +111,9 @@ export class ObservedApps {
       status: () => run().status(),
       query: (name, input) => run().query(name, input),
       signal: (name, value, options) =>
-        this.#send(who, work(), `signal ${name} to ${id} ${shown(value)}`, () =>
+        this.#send(who, [work()], `signal ${name} to ${id} ${shown(value)}`, () =>
           run().signal(name, value, options),
-        ),
+        ).then(this.#count),
       update: (name, value, options) =>
         this.#observe(who, `update ${name} of ${id} ${shown(value)}`, () =>
           run().update(name, value, options),
@@ -103,37 +124,55 @@ export class ObservedApps {
   }
 
   /** A repeat is the same call of the client, so it counts twice unless the scenario gives it a key or an ID. */
-  async #send<T>(who: string, work: FaultScope, what: string, send: () => Promise<T>): Promise<T> {
+  async #send<T>(
+    who: string,
+    work: readonly FaultScope[],
+    what: string,
+    send: () => Promise<T>,
+  ): Promise<T> {
     const { stage, track } = this.#parts;
     const late = this.#hit('late-messages', work, what);
     if (late) await sleep(stage.timers, late.delayMs ?? 0);
     if (this.#hit('duplicate-messages', work, what)) {
-      const repeat = (): Promise<T> => this.#observe(who, `${what.trimEnd()} (again)`, send);
+      const repeat = (): Promise<T> => this.#record(who, `${what.trimEnd()} (again)`, send);
       const due = sleep(stage.timers, stage.random.next() * REPEAT_MS_MAX);
       track(due.then(() => stage.enter('repeated message', repeat)).catch(() => undefined));
     }
-    return this.#observe(who, what, send);
+    return this.#record(who, what, send);
   }
 
-  #hit(name: MessageFault['fault'], work: FaultScope, what: string): MessageFault | undefined {
+  #hit(
+    name: MessageFault['fault'],
+    work: readonly FaultScope[],
+    what: string,
+  ): MessageFault | undefined {
     const { faults, stage, onHit } = this.#parts;
     const found = faults
       .values()
       .find(
         ({ fault, scope, share = 1 }) =>
-          fault === name && isInScope(scope, work) && stage.random.next() < share,
+          fault === name &&
+          work.some((each) => isInScope(scope, each)) &&
+          stage.random.next() < share,
       );
     if (found) onHit(found, what.trimEnd());
     return found;
   }
 
-  async #observe<T>(who: string, what: string, request: () => Promise<T>): Promise<T> {
+  #observe<T>(who: string, what: string, request: () => Promise<T>): Promise<T> {
+    return this.#record(who, what, request).then(this.#count);
+  }
+
+  readonly #count = <T>(answer: T): T => {
+    this.requests++;
+    return answer;
+  };
+
+  async #record<T>(who: string, what: string, request: () => Promise<T>): Promise<T> {
     const { timeline } = this.#parts;
     timeline.add(who, what.trimEnd());
     try {
-      const answer = await request();
-      this.requests++;
-      return answer;
+      return await request();
     } catch (thrown) {
       timeline.add(who, `${what.trimEnd()} is refused: ${shown(thrown)}`);
       throw thrown;

@@ -42,5 +42,11 @@ export function definedNames(releases: readonly Release[]) {
   return { workflow: namesOf(false), actorKind: namesOf(true) };
 }
 
+/** Returns the workflows that an event starts in any of the releases. */
+export const subscribersIn = (releases: readonly Release[], event: string): readonly string[] =>
+  releases
+    .flatMap(({ code }) => code.definitions)
+    .flatMap(({ manifest }) => (manifest.workflow?.on?.includes(event) ? manifest.name : []));
+
 /** Returns a place in a release as a path from the working directory. */
 export const placeIn = ({ folder }: Release, at: string): string => relative('.', join(folder, at));

@@ -33,11 +33,14 @@ export interface ScenarioReport {
   readonly unreached: readonly { readonly at: string; readonly what: string }[];
   /** The probes, which only a live experiment evaluates. */
   readonly skipped: readonly string[];
+  /** The number of failed runs in all seeds, by workflow and error code. Only an invariant makes them a violation. */
+  readonly failedRuns: Readonly<Record<string, number>>;
   /** The virtual time of all seeds. */
   readonly virtualMs: number;
 }
 
-const TIMELINE_LINES_MAX = 60;
+/** A long timeline is shown by its start, which has the causes, and its end. */
+const [FIRST_LINES, LAST_LINES] = [35, 25];
 
 /** Returns a timeline up to its first violation, or to that of one invariant. */
 export function untilViolation(timeline: readonly string[], invariant = ''): readonly string[] {
@@ -53,13 +56,12 @@ export function describeFailure(failure: ScenarioFailure): readonly string[] {
   const sizeOf = (faults: number, clients: number): string =>
     `${counted(faults, 'fault')} and ${counted(clients, 'client')}`;
   const timeline = untilViolation(failure.timeline, invariant);
-  const omitted = timeline.length - TIMELINE_LINES_MAX;
+  const omitted = timeline.length - FIRST_LINES - LAST_LINES;
   const details = [
     ...what.split('\n'),
     `Shrunk from ${sizeOf(shrunkFrom.faults, shrunkFrom.clients)} to ${sizeOf(faults.length, only.length - faults.length)}:`,
     '',
-    ...(omitted > 0 ? [`… ${counted(omitted, 'earlier event')}`] : []),
-    ...timeline.slice(-TIMELINE_LINES_MAX),
+    ...(omitted > 1 ? timeline.toSpliced(FIRST_LINES, omitted, `… ${omitted} events`) : timeline),
     '',
   ];
   return [`seed ${seed} violates "${invariant}"`, ...details.map((line) => line && `  ${line}`)];

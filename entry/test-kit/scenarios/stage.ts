@@ -1,8 +1,9 @@
 /** What a scenario runs on: simulated nodes or a live cluster. */
 
 import type { Clock, DeploymentImpact, Random, Timers } from '../../../contracts/index.ts';
-import type { AroundTool, RunHandle } from '../../app.ts';
+import type { App, AroundTool, RunHandle } from '../../app.ts';
 import type { Tools } from '../../workflow.ts';
+import type { Release } from './releases.ts';
 import type { ScenarioApp, ScenarioProbe } from './types.ts';
 
 /** With two, the application keeps serving while one is killed or frozen. */
@@ -10,7 +11,7 @@ export const REPLICAS = 2;
 
 /** The replicas of one release in one tenant. */
 export interface Installation {
-  readonly app: Omit<ScenarioApp, 'tenant'>;
+  readonly app: Omit<ScenarioApp, 'tenant' | 'schedules'> & Pick<App, 'schedules'>;
   /** What the cluster has reported about making this release the current one. */
   readonly impact: readonly DeploymentImpact[];
   /** Finishes the tool calls in flight, and disconnects the replicas. */
@@ -30,7 +31,19 @@ export type OpenRun = Pick<
   'id' | 'state' | 'code' | 'waitsFor'
 >;
 
+/** A reminder that one of the scenario's actors has set. */
+export interface Reminder {
+  /** The kind and the key. */
+  readonly actor: string;
+  readonly name: string;
+  readonly dueAtMs: number;
+  readonly isPeriodic: boolean;
+  /** Why its current firing has failed. */
+  readonly reason: string | undefined;
+}
+
 export interface Stage {
+  readonly releases: readonly Release[];
   readonly timers: Timers;
   readonly random: Random;
   readonly clock: Clock;
@@ -42,6 +55,8 @@ export interface Stage {
   readonly enter: <T>(name: string, code: () => T | Promise<T>) => Promise<T>;
   /** Lists the unfinished runs of the scenario's tenants. */
   readonly openRuns: () => Promise<readonly OpenRun[]>;
+  /** Lists the reminders of the first page of actors of each kind and tenant. */
+  readonly reminders: () => Promise<readonly Reminder[]>;
   /** Returns why a probe does not hold. A simulation has none. */
   readonly probe?: (probe: ScenarioProbe) => Promise<string | undefined>;
 }

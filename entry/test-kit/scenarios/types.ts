@@ -31,7 +31,7 @@ export type ScenarioProbe =
   /** Holds if the server at this URL returns at least one series for the query, such as `up == 1`. */
   | { readonly prometheus: string; readonly query: string };
 
-/** A function is violated if it throws or returns false. */
+/** A function is violated if it throws, or returns a falsy value other than undefined. */
 export type Invariant<Workflows = Workflow> =
   ((app: ScenarioApp<Workflows>) => unknown) | ScenarioProbe;
 

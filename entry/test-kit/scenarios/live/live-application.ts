@@ -55,7 +55,8 @@ export async function liveApplication(
     FAULTS[fault]?.scopes && !FAULTS[fault].needsScenario
       ? (tenant === undefined ? names.tenant : [tenant]).map(stage.tenantOf)
       : undefined;
-  let zeroMs = stage.clock.monotonicMs();
+  // What `before` does is shown at the time zero.
+  let zeroMs = Number.POSITIVE_INFINITY;
   const timeline = new Timeline(() => Math.max(0, stage.clock.monotonicMs() - zeroMs));
   const hits: ScenarioFindings['hits'][number][] = [];
   const clients = scenario.clients ?? DEFAULT_CLIENTS;
@@ -76,6 +77,7 @@ export async function liveApplication(
     tenants: names.tenant.map(stage.tenantOf),
     install: async (dataDir, stop) => {
       await stage.open(dataDir);
+      process.on('unhandledRejection', execution.reportUnhandled);
       await execution.prepare();
       return {
         controls: execution,
@@ -94,6 +96,7 @@ export async function liveApplication(
         if (erases) await stage.erase();
       } finally {
         await within(stage.timers, CLOSE_MS, stage.close());
+        process.off('unhandledRejection', execution.reportUnhandled);
       }
     },
   };

@@ -3,16 +3,18 @@
  * new tenant of the cluster, so its code and its fakes never replace those of a real application.
  */
 import { startGateway } from '../../../../api/http/index.ts';
-import { type TenantId, valueIn } from '../../../../contracts/index.ts';
+import { LIMITS, type TenantId, valueIn } from '../../../../contracts/index.ts';
 import { realPorts } from '../../../../host/index.ts';
 import { type App, type AroundTool, connect } from '../../../app.ts';
+import { SkeinClient } from '../../../client.ts';
 import { tenantsOf } from '../plan.ts';
-import { DEPLOYMENT, type Release } from '../releases.ts';
+import { DEPLOYMENT, definedNames, type Release } from '../releases.ts';
 import {
   type Installation,
   type InstallOptions,
   type OpenRun,
   REPLICAS,
+  type Reminder,
   type Stage,
 } from '../stage.ts';
 import type { Scenario } from '../types.ts';
@@ -26,10 +28,10 @@ export class LiveStage implements Stage {
   readonly clock = realPorts.clock;
   readonly random = realPorts.random;
   readonly idPrefix = `${randomHex(3)}-`;
+  readonly releases: readonly Release[];
   readonly probe = evaluate;
   readonly enter: Stage['enter'] = async (_name, code) => code();
   readonly #scenario: Scenario;
-  readonly #releases: readonly Release[];
   readonly #keys: ReadonlyMap<string, string>;
   readonly #admins = new Map<string, App>();
   readonly #uploaded = new Set<string>();
@@ -37,7 +39,7 @@ export class LiveStage implements Stage {
 
   constructor(scenario: Scenario, releases: readonly Release[]) {
     this.#scenario = scenario;
-    this.#releases = releases;
+    this.releases = releases;
     this.#keys = new Map(tenantsOf(scenario).map((tenant) => [tenant, randomHex(32)]));
   }
 
@@ -62,7 +64,7 @@ export class LiveStage implements Stage {
 
   readonly install = async (options: InstallOptions): Promise<Installation> => {
     const { tenant, release, tools } = options;
-    const { upload } = this.#releases[release] as Release;
+    const { upload } = this.releases[release] as Release;
     const admin = this.#admins.get(tenant) as App;
     const { impact } = await (this.#uploaded.has(`${tenant} ${upload.version}`)
       ? admin.deployments.rollBack(DEPLOYMENT, upload.version)
@@ -95,6 +97,17 @@ export class LiveStage implements Stage {
     return (await Promise.all(open)).flat().filter(({ elapsedMs }) => elapsedMs === null);
   };
 
+  readonly reminders = async (): Promise<readonly Reminder[]> => {
+    const kinds = definedNames(this.releases).actorKind;
+    const reminders: Reminder[] = [];
+    for (const key of this.#keys.values()) {
+      const client = new SkeinClient({ url: this.#gateway?.url ?? '', key });
+      for (const { kind } of (await client.actorTypes()).types)
+        if (kinds.includes(kind)) reminders.push(...(await remindersOf(client, kind)));
+    }
+    return reminders;
+  };
+
   /** Deletes the tenants with all their data. */
   async erase(): Promise<void> {
     await Promise.all(
@@ -106,4 +119,18 @@ export class LiveStage implements Stage {
     await Promise.all(this.#admins.values().map((admin) => admin.close()));
     await this.#gateway?.close();
   }
+}
+
+async function remindersOf(client: SkeinClient, kind: string): Promise<readonly Reminder[]> {
+  const reminders: Reminder[] = [];
+  for (const { key } of (await client.storedActors(kind, { limit: LIMITS.actorsPerPage })).actors)
+    for (const { name, dueAt, everyMs, reason } of (await client.inspectActor(kind, key)).reminders)
+      reminders.push({
+        actor: `${kind}/${key}`,
+        name,
+        dueAtMs: Date.parse(dueAt),
+        isPeriodic: everyMs !== null,
+        reason,
+      });
+  return reminders;
 }

@@ -21,7 +21,12 @@ export class LoadedCode {
    */
   scriptOf({ source, entry }: Module, origin?: Origin): Script | undefined {
     const ofEntry = this.#scripts.getOrInsertComputed(entry, () => new Map());
-    return ofEntry.getOrInsertComputed(source, () => this.#compile({ source, entry }, origin));
+    return ofEntry.getOrInsertComputed(source, () => {
+      const script = this.#compile({ source, entry }, origin);
+      // A node sends an actor's module to its host without the source map.
+      ofEntry.set(withoutMap(source), script);
+      return script;
+    });
   }
 
   newContext(): Context {

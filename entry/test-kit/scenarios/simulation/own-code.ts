@@ -13,6 +13,8 @@ export class OwnCode {
   activeAtMs = 0;
   /** Answers requests. It is set once `setUp` has returned. */
   fetch: ScenarioCode['fetch'];
+  /** Receives the rejections that the scenario's code does not handle. */
+  onUnhandled: Globals['onUnhandled'] = undefined;
   readonly #random: Random;
   readonly #onRefused: (what: string) => void;
   readonly #pooled = new Set<Promise<unknown>>();
@@ -67,6 +69,7 @@ export class OwnCode {
         this.#hasRun = true;
       },
       refuse: this.#refuse,
+      onUnhandled: this.onUnhandled,
     };
   }
 

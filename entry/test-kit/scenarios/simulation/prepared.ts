@@ -1,5 +1,6 @@
 /** What all seeds of a scenario share: its built releases and their compiled code. */
 import { type SkillPackage, valueIn } from '../../../../contracts/index.ts';
+import { withoutMap } from '../../../../sandbox/index.ts';
 import { loadBuiltIns, packagesOf } from '../../../../skills/index.ts';
 import { buildReleases, placeIn, type Release } from '../releases.ts';
 import type { Scenario } from '../types.ts';
@@ -27,7 +28,7 @@ export async function prepareScenario(scenario: Scenario): Promise<PreparedScena
       code
         .scriptOf({ source, entry: manifest.actor ? 'actor' : 'workflow' }, origin)
         ?.runInThisContext();
-      if (manifest.actor) actorKinds.set(source, manifest.name);
+      if (manifest.actor) actorKinds.set(withoutMap(source), manifest.name);
     }
   }
   const builtIns = (await loadBuiltIns()).map((each) => valueIn(each));

@@ -60,6 +60,8 @@ export interface SeedOutcome {
   readonly reached: readonly string[];
   /** The probes that only a live experiment can evaluate. */
   readonly skipped: readonly string[];
+  /** The workflow and the error code of each failed run. */
+  readonly failedRuns: readonly string[];
   readonly virtualMs: number;
   /** Differs between two executions if anything in their timelines does. */
   readonly hash: string;
@@ -86,6 +88,7 @@ class SeedSimulation {
   #execution: Execution | undefined;
   #schedule: readonly FaultEvent[] = [];
   #parts: readonly string[] = [];
+  #failedRuns: readonly string[] = [];
 
   constructor(prepared: PreparedScenario, options: SeedOptions) {
     this.#prepared = prepared;
@@ -138,6 +141,7 @@ class SeedSimulation {
         hits: [...this.#hits],
         reached,
         skipped,
+        failedRuns: this.#failedRuns,
         virtualMs,
         hash,
         timeline: wanted ? await this.#lines() : [],
@@ -169,6 +173,7 @@ class SeedSimulation {
     const parts = { scenario, code, stage: this.#stage, timeline: this.#timeline, onHit };
     const execution = new Execution(parts, clients);
     this.#execution = execution;
+    this.#own.onUnhandled = execution.reportUnhandled;
     for (const id of this.#simulation.nodeIds) this.#fleet.start(id);
     await execution.prepare();
     this.#simulation.zeroMs = clock.wallMs();
@@ -182,6 +187,7 @@ class SeedSimulation {
     faults.heal();
     this.#fleet.network.heal();
     await execution.finish();
+    this.#failedRuns = await this.#stage.failedRuns();
   }
 
   /** A fault of the cluster itself has its effect at once. */

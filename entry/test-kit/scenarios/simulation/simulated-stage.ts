@@ -11,16 +11,19 @@ import {
   CALLER_ID_LABEL,
   type Clock,
   formatDeployment,
+  LIMITS,
   type Random,
+  success,
   type Timers,
 } from '../../../../contracts/index.ts';
 import type { RunSummary } from '../../../../runs/index.ts';
-import { DEPLOYMENT, type Release } from '../releases.ts';
+import { DEPLOYMENT, definedNames, type Release } from '../releases.ts';
 import {
   type Installation,
   type InstallOptions,
   type OpenRun,
   REPLICAS,
+  type Reminder,
   type Stage,
 } from '../stage.ts';
 import type { TimelineRun } from '../timeline.ts';
@@ -33,6 +36,7 @@ export class SimulatedStage implements Stage {
   readonly timers: Timers;
   readonly clock: Clock;
   readonly random: Random;
+  readonly releases: readonly Release[];
   readonly idPrefix = '';
   readonly enter: Stage['enter'];
   readonly #prepared: PreparedScenario;
@@ -44,6 +48,7 @@ export class SimulatedStage implements Stage {
 
   constructor(prepared: PreparedScenario, fleet: Fleet<NodeProcess>, own: OwnCode, random: Random) {
     this.#prepared = prepared;
+    this.releases = prepared.releases;
     this.#own = own;
     const { time } = own;
     this.timers = { ...time.timers, after: (delayMs, fire) => time.afterElapsed(delayMs, fire) };
@@ -89,6 +94,20 @@ export class SimulatedStage implements Stage {
     return views.filter(({ elapsedMs }) => elapsedMs === null);
   };
 
+  readonly reminders = async (): Promise<readonly Reminder[]> => {
+    const reminders: Reminder[] = [];
+    for (const tenant of this.#gateways.keys())
+      for (const kind of definedNames(this.releases).actorKind)
+        reminders.push(...(await this.#remindersOf(tenant, kind)));
+    return reminders;
+  };
+
+  /** Returns the workflow and the error code of each of the first failed runs. */
+  async failedRuns(): Promise<readonly string[]> {
+    const runs = await this.#list({ state: 'failed' });
+    return runs.map(({ plan, code }) => `${plan} with ${code}`);
+  }
+
   /** Lists the first runs for the timeline. `zeroMs` is the wall-clock time at which that starts. */
   async timelineRuns(zeroMs: number): Promise<readonly TimelineRun[]> {
     const prefix = `${CALLER_ID_LABEL}=`;
@@ -108,6 +127,28 @@ export class SimulatedStage implements Stage {
       };
     });
     return Promise.all(runs);
+  }
+
+  async #remindersOf(tenant: string, kind: string): Promise<readonly Reminder[]> {
+    const viewer = { tenant, isOperator: false };
+    const page = await this.#balancer.send(async ({ actorBrowser }) => {
+      const listed = await actorBrowser.list(viewer, kind, { limit: LIMITS.actorsPerPage });
+      // The tenant's current release need not define the kind.
+      return listed.ok || listed.error.retryable ? listed : success({ actors: [], next: null });
+    });
+    const ofActors = page.actors.map(async ({ key }) => {
+      const found = await this.#balancer.send((node) =>
+        node.actorBrowser.inspect(viewer, kind, key),
+      );
+      return found.reminders.map(({ name, dueAtMs, everyMs, reason }) => ({
+        actor: `${kind}/${key}`,
+        name,
+        dueAtMs,
+        isPeriodic: everyMs !== undefined,
+        reason,
+      }));
+    });
+    return (await Promise.all(ofActors)).flat();
   }
 
   #list(filter: object): Promise<readonly RunSummary[]> {
