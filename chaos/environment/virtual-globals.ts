@@ -78,7 +78,7 @@ const sleep: Replacement = (globals, delayMs: unknown, value: unknown, { signal 
     const timeout = new VirtualTimeout(globals, () => resolve(value), delayMs, false);
     const abort = (): void => {
       timeout.close();
-      reject(new DOMException('The operation was aborted', { name: 'AbortError' }));
+      reject(new DOMException('The operation was aborted', 'AbortError'));
     };
     if (signal?.aborted) abort();
     signal?.addEventListener('abort', abort, { once: true });
