@@ -11,19 +11,18 @@ import { Socket } from 'node:net';
 import timers from 'node:timers';
 import timerPromises from 'node:timers/promises';
 import type { Random, TimerHandle } from '../../contracts/index.ts';
+import { type RealWorkListener, watchRealWork } from './real-work.ts';
 
 /** What the globals stand for in one call of the scenario's code. */
-export interface Globals {
+export interface Globals extends RealWorkListener {
   readonly wallMs: () => number;
   readonly elapsedMs: () => number;
   readonly after: (delayMs: number, fire: () => void) => TimerHandle;
   readonly random: Random;
   readonly fetch: (request: Request) => Promise<Response>;
-  /** Stops virtual time until work on the thread pool has settled. */
-  readonly hold: (work: Promise<unknown>) => void;
   /** Throws, because `what` would leave the simulation. */
   readonly refuse: (what: string) => never;
-  /** Receives a rejection that nothing handles, which would otherwise end the process. */
+  /** Receives an unhandled rejection or the error of a timer, which would otherwise end the process. */
   readonly onUnhandled: ((thrown: unknown) => void) | undefined;
 }
 
@@ -42,7 +41,12 @@ class VirtualTimeout {
   constructor(globals: Globals, fire: () => void, delayMs: unknown, isRepeated: boolean) {
     const due = AsyncLocalStorage.bind(() => {
       if (isRepeated) this.refresh();
-      fire();
+      try {
+        fire();
+      } catch (thrown) {
+        if (!globals.onUnhandled) throw thrown;
+        globals.onUnhandled(thrown);
+      }
     });
     // Node treats any delay below one millisecond as one.
     this.#start = () => globals.after(Math.max(1, Number(delayMs) || 0), due);
@@ -84,6 +88,18 @@ const sleep: Replacement = (globals, delayMs: unknown, value: unknown, { signal 
     signal?.addEventListener('abort', abort, { once: true });
   });
 
+const ticks: Replacement = async function* (globals, ...args: unknown[]) {
+  for (;;) yield await sleep(globals, ...args);
+};
+
+const fakedFetch: Replacement = async ({ fetch }, input, init) => {
+  const request = new Request(input, init);
+  request.signal.throwIfAborted();
+  const { promise: aborted, reject } = Promise.withResolvers<never>();
+  request.signal.addEventListener('abort', () => reject(request.signal.reason));
+  return Promise.race([fetch(request), aborted]);
+};
+
 const timeoutSignal: Replacement = (globals, delayMs: unknown) => {
   const controller = new AbortController();
   const reason = new DOMException('The operation was aborted due to timeout', 'TimeoutError');
@@ -95,6 +111,11 @@ const randomUuid: Replacement = ({ random }) =>
   Buffer.from(random.bytes(16))
     .toString('hex')
     .replace(/^(.{8})(.{4}).(.{3}).(.{3})/, '$1-$2-4$3-8$4-');
+
+const timeOrderedUuid: Replacement = (globals) => {
+  const time = Math.floor(globals.wallMs()).toString(16).padStart(12, '0');
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${String(randomUuid(globals)).slice(15)}`;
+};
 
 const randomValues: Replacement = ({ random }, array: Uint8Array) => {
   new Uint8Array(array.buffer, array.byteOffset).set(random.bytes(array.byteLength));
@@ -133,17 +154,25 @@ const REPLACEMENTS: readonly Replaced[] = [
     [owner, 'setInterval', timer(true)] as const,
   ]),
   [timerPromises, 'setTimeout', sleep],
+  [timerPromises, 'setInterval', ticks],
+  [
+    timerPromises.scheduler,
+    'wait',
+    (globals, ms, options) => sleep(globals, ms, undefined, options),
+  ],
   [AbortSignal, 'timeout', timeoutSignal],
   [Date, 'now', ({ wallMs }) => Math.floor(wallMs())],
   ...temporalReplacements(),
   [performance, 'now', ({ elapsedMs }) => elapsedMs()],
+  [process.hrtime, 'bigint', ({ elapsedMs }) => BigInt(Math.round(elapsedMs() * 1e6))],
   [Math, 'random', ({ random }) => random.next()],
   [crypto, 'randomUUID', randomUuid],
   [crypto, 'getRandomValues', randomValues],
   [nodeCrypto, 'randomUUID', randomUuid],
+  [nodeCrypto, 'randomUUIDv7', timeOrderedUuid],
   [nodeCrypto, 'randomInt', randomInt],
   [nodeCrypto, 'randomBytes', randomBytes],
-  [globalThis, 'fetch', async ({ fetch }, input, init) => fetch(new Request(input, init))],
+  [globalThis, 'fetch', fakedFetch],
   [Socket.prototype, 'connect', ({ refuse }) => refuse('opened a network connection')],
   [ChildProcess.prototype, 'spawn', ({ refuse }) => refuse('started a process')],
 ];
@@ -159,8 +188,11 @@ const POOLED = [fsPromises, SubtleCrypto.prototype].flatMap((owner) =>
 export function installVirtualGlobals(): Disposable {
   const undo = new DisposableStack();
   undo.defer(syncBuiltinESMExports);
+  undo.use(watchRealWork(() => current.getStore()));
   const replace = (owner: object, name: string, handler: ProxyHandler<Callback>): void => {
     const real = Reflect.get(owner, name);
+    // Not every supported release of Node.js has `randomUUIDv7`.
+    if (!real) return;
     Reflect.set(owner, name, new Proxy(real, handler));
     undo.defer(() => void Reflect.set(owner, name, real));
   };
@@ -193,6 +225,7 @@ export function installVirtualGlobals(): Disposable {
     },
   });
   replace(globalThis, 'Date', {
+    apply: () => new Date().toString(),
     construct: (real, args, target) =>
       Reflect.construct(real, args.length === 0 ? [Date.now()] : args, target),
   });

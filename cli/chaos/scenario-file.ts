@@ -42,7 +42,7 @@ export async function orScenarioError<T>(file: string, work: () => Promise<T>): 
 
 function failureOf(file: string, thrown: unknown): Failure {
   // In a checkout, the scenario and the command have different copies of the class.
-  if (thrown instanceof Error && thrown.name === 'SkeinException' && 'error' in thrown)
+  if (thrown instanceof Error && thrown.constructor.name === 'SkeinException' && 'error' in thrown)
     return { ok: false, error: thrown.error as SkeinError };
   const frames = thrown instanceof Error ? (thrown.stack ?? '') : '';
   const position = frames.split(pathToFileURL(resolve(file)).href)[1]?.match(/^:\d+(:\d+)?/)?.[0];

@@ -76,7 +76,7 @@ describe('skein sim', { timeout: 240_000 }, () => {
   it.each([
     ['throw new RangeError("typo");', 'RangeError: typo (', 'bad.mjs:1:7)'],
     ['export const other = 1;', 'ARGUMENT_INVALID', 'default export'],
-    ['export default { workflows: "/nowhere", setUp() {} };', 'FILE_UNREADABLE', '/nowhere'],
+    ['export default { workflows: "/nowhere", setUp() {} };', 'error FILE_UNREADABLE', '/nowhere'],
   ])('explains a file that has %s', async (text, ...parts) => {
     writeFileSync(join(folder, 'bad.mjs'), text);
     const { code, stderr } = await sim('--scenario', join(folder, 'bad.mjs'));

@@ -1,15 +1,18 @@
 /** A user's scenario on simulated nodes: the real engine, virtual time and the scenario's own code. */
 import assert from 'node:assert/strict';
-import { randomUUID } from 'node:crypto';
+import { randomUUID, randomUUIDv7, scrypt } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { connect as dial } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setInterval as every, scheduler, setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { ScenarioFailed, scenario, testScenario } from '../../entry/testing.ts';
 import { refusingHost } from '../support/own-addresses.ts';
 import { builtApplication, folderOf, idempotent, recordingTools } from '../support/scenarios.ts';
 
 const DAY_MS = 86_400_000;
+const kept = { scrypt: promisify(scrypt), gzip: promisify(gzip), sleep: promisify(setTimeout) };
 const refusing = new URL(`http://${await refusingHost()}`);
 const { play, sweep } = await builtApplication('workflows');
 const placeOrder = async (app, { id }) => (await app.start('order', id, { id })).result();
@@ -148,7 +151,13 @@ describe("the scenario's own code", () => {
     await app.actor('account', 'a').call.read();
     await sleep(Math.random() * 1_000);
     await crypto.subtle.digest('SHA-256', await readFile(import.meta.filename));
-    const times = [Date.now(), new Date(), Temporal.Now.plainDateTimeISO().toString()];
+    const times = [
+      Date.now(),
+      new Date(),
+      process.hrtime.bigint(),
+      randomUUIDv7(),
+      Temporal.Now.plainDateTimeISO().toString(),
+    ];
     return [Math.random(), randomUUID(), crypto.randomUUID(), ...times];
   };
 
@@ -159,6 +168,28 @@ describe("the scenario's own code", () => {
     for (const [at, value] of first.entries()) expect(other[at]).not.toEqual(value);
   });
 
+  it('takes no virtual time for work on the thread pool, and exactly that of a wait', async () => {
+    const fetch = () => sleep(5_000, new Response());
+    const waits = [
+      () => kept.scrypt('a', 'b', 8),
+      () => kept.gzip(Buffer.alloc(5_000_000)),
+      () => scheduler.wait(2_000),
+      () => every(3_000).next(),
+      () => assert.rejects(globalThis.fetch(refusing, { signal: AbortSignal.timeout(1_000) })),
+    ];
+    const load = async (app) => {
+      await app.actor('account', 'a').call.read();
+      const took = [];
+      for (const wait of waits) {
+        const fromMs = performance.now();
+        await wait();
+        took.push(Math.round(performance.now() - fromMs));
+      }
+      return took;
+    };
+    expect(await resultOf(load, { fetch })).toEqual([0, 0, 2_000, 3_000, 1_000]);
+  });
+
   it('leaves the globals of the test as they were', async () => {
     const globals = () => [Date, Date.now, setTimeout, Math.random, fetch, process.emit];
     const before = globals();
@@ -167,6 +198,7 @@ describe("the scenario's own code", () => {
   });
 
   it.each([
+    ['started a real timer', () => void kept.sleep(1)],
     ['opened a network connection', () => dial(Number(refusing.port), refusing.hostname)],
     [`requested ${refusing}`, () => fetch(refusing)],
   ])('is reported if it has %s, even if it hides the error', async (what, act) => {
@@ -240,13 +272,15 @@ describe('a scenario does not pass', () => {
     ]);
   });
 
-  it('if an invariant returns 0, or a rejection is not handled', async () => {
+  it('if an invariant returns 0, or an error is not handled', async () => {
     const load = async (app) => {
       await app.actor('account', 'a').call.read();
       void Promise.reject(new RangeError('forgotten'));
+      setTimeout(() => assert.fail('late'), 500);
     };
     expect(await invariantsOf({ load, invariants: { some: () => 0 } })).toEqual([
-      'the load does not throw: unhandled rejection: RangeError: forgotten',
+      "the scenario's code handles its errors: RangeError: forgotten",
+      "the scenario's code handles its errors: late",
       'some: it returned 0',
     ]);
   });
@@ -300,6 +334,12 @@ describe('the invariants are checked after', () => {
 it("shows an actor's turns in the timeline", async () => {
   const { timeline } = await play(() => ({ load: (app) => app.actor('account', 'a').call.add(2) }));
   expect(timeline.join('\n')).toMatch(/account\/a +add\(2\) returns 2/);
+});
+
+it('keeps a client when it shrinks an invariant that no work would violate too', async () => {
+  const setUp = () => ({ load: (app) => app.start('fail'), invariants: { never: () => false } });
+  const { failures } = await sweep(setUp, { clients: 3 });
+  expect(failures).toMatchObject([{ invariant: 'never', only: ['c1'] }]);
 });
 
 it('reports the runs that have failed', async () => {

@@ -22,6 +22,7 @@ export interface Violation {
 /** The invariants that every scenario has. */
 export const BUILT_IN = {
   load: 'the load does not throw',
+  handles: "the scenario's code handles its errors",
   tools: "the tools' assertions hold",
   finishes: 'the work finishes',
   releases: 'every release can be deployed and rolled back',
@@ -137,9 +138,9 @@ export class Execution implements ScenarioControls {
     }
   }
 
-  /** Reports a rejection in the scenario's code that nothing has handled. */
+  /** Reports an error in the scenario's code that nothing has handled. */
   readonly reportUnhandled = (thrown: unknown): void =>
-    this.violate(BUILT_IN.load, `unhandled rejection: ${describeThrown(thrown)}`);
+    this.violate(BUILT_IN.handles, describeThrown(thrown));
 
   /** Reports that `finish` has not returned in time. */
   reportUnfinished(): void {

@@ -162,6 +162,9 @@ const UNREPEATABLE: Violation = {
   what: 'a second execution of the seed differs; create all state in setUp, and use no real I/O',
 };
 
+const isIdle = ({ violations }: SeedOutcome): boolean =>
+  violations.some(({ invariant }) => invariant === BUILT_IN.observes);
+
 /** Removes clients and faults for as long as the same invariant is violated. */
 export async function shrink(
   options: SeedOptions,
@@ -170,6 +173,9 @@ export async function shrink(
 ): Promise<ScenarioFailure> {
   const violationIn = ({ violations }: SeedOutcome): Violation | undefined =>
     violations.find(({ invariant }) => invariant === violation.invariant);
+  // An invariant that says that something happens is also violated if no client is left, for another reason.
+  const failsAlike = (outcome: SeedOutcome): boolean =>
+    violationIn(outcome) !== undefined && (isIdle(whole) || !isIdle(outcome));
   const whole = await run(options);
   let { parts } = whole;
   let runs = 0;
@@ -179,7 +185,7 @@ export async function shrink(
     ) as [string[], string[]];
     const stillFails = async (candidate: readonly string[]): Promise<boolean> => {
       const only = letter === 'f' ? [...candidate, ...others] : [...others, ...candidate];
-      if (++runs > SHRINK_RUNS_MAX || !violationIn(await run({ ...options, only }))) return false;
+      if (++runs > SHRINK_RUNS_MAX || !failsAlike(await run({ ...options, only }))) return false;
       parts = only;
       onShrink?.(options.seed, parts.length);
       return true;

@@ -92,7 +92,12 @@ export function checkScopes({ faults = [] }: FaultPlan, names: ScopeNames): Resu
       if (found === undefined || known.includes(found)) continue;
       const expected = known.length > 0 ? `one of ${known.join(', ')}` : `no ${field}`;
       const pointer = `/faults/${at}/${field}`;
-      return failure('FAULT_PLAN_INVALID', { file: 'the scenario', pointer, found, expected });
+      return failure('FAULT_PLAN_INVALID', {
+        file: 'the faults of the scenario or the command',
+        pointer,
+        found,
+        expected,
+      });
     }
   return success(undefined);
 }

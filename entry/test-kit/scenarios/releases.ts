@@ -1,7 +1,12 @@
 /** Builds the releases of a scenario, with the bundler and the checks of a real deploy. */
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type BuiltDeployment, valueIn } from '../../../contracts/index.ts';
+import {
+  type BuiltDeployment,
+  type ErrorDetails,
+  failure,
+  valueIn,
+} from '../../../contracts/index.ts';
 import {
   DefinitionSandbox,
   type DeployedCode,
@@ -25,12 +30,22 @@ export async function buildReleases({ workflows }: Scenario): Promise<readonly R
   const releases: Release[] = [];
   for (const given of [workflows].flat()) {
     const folder = resolve(given instanceof URL ? fileURLToPath(given) : given);
-    const built = valueIn(await valueIn(await scanDeployment(folder)).build());
+    const built = await build(folder);
     const upload = { ...built, name: DEPLOYMENT };
     // The process remembers what this finds, so a simulated node starts no real sandbox for the upload.
     releases.push({ folder, upload, code: valueIn(await readUpload(upload, sandbox)) });
   }
   return releases;
+}
+
+/** The bundler names a file relative to its folder, which would not tell the releases apart. */
+async function build(folder: string): Promise<BuiltDeployment> {
+  const scanned = await scanDeployment(folder);
+  const built = scanned.ok ? await scanned.value.build() : scanned;
+  if (built.ok || built.error.code !== 'SKILL_BUILD_FAILED') return valueIn(built);
+  const details = built.error.details as ErrorDetails['SKILL_BUILD_FAILED'];
+  const file = relative('.', resolve(folder, details.file));
+  return valueIn(failure('SKILL_BUILD_FAILED', { ...details, file }));
 }
 
 /** Returns the names of the releases' workflows and actor kinds. */

@@ -77,7 +77,7 @@ export async function liveApplication(
     tenants: names.tenant.map(stage.tenantOf),
     install: async (dataDir, stop) => {
       await stage.open(dataDir);
-      process.on('unhandledRejection', execution.reportUnhandled);
+      process.on('uncaughtException', execution.reportUnhandled);
       await execution.prepare();
       return {
         controls: execution,
@@ -96,7 +96,7 @@ export async function liveApplication(
         if (erases) await stage.erase();
       } finally {
         await within(stage.timers, CLOSE_MS, stage.close());
-        process.off('unhandledRejection', execution.reportUnhandled);
+        process.off('uncaughtException', execution.reportUnhandled);
       }
     },
   };

@@ -7,13 +7,16 @@ import type { ScenarioCode } from '../types.ts';
 /** Requests to the file system, which end by themselves. A watcher or a server does not. */
 const FILE_REQUEST = /^(FSReq|CloseReq)/;
 
+const REAL_TIMER =
+  'the application started a real timer, through a function that it had kept or promisified before setUp; do that in setUp, or use node:timers/promises';
+
 export class OwnCode {
   readonly time = new SkippingTime(() => this.#hold());
   /** The monotonic time at which the application last did anything. */
   activeAtMs = 0;
   /** Answers requests. It is set once `setUp` has returned. */
   fetch: ScenarioCode['fetch'];
-  /** Receives the rejections that the scenario's code does not handle. */
+  /** Receives the errors that the scenario's code does not handle. */
   onUnhandled: Globals['onUnhandled'] = undefined;
   readonly #random: Random;
   readonly #onRefused: (what: string) => void;
@@ -68,6 +71,7 @@ export class OwnCode {
         this.#pooled.add(work);
         this.#hasRun = true;
       },
+      onRealTimer: () => this.#onRefused(REAL_TIMER),
       refuse: this.#refuse,
       onUnhandled: this.onUnhandled,
     };
