@@ -102,10 +102,12 @@ export class SimulatedStage implements Stage {
     return reminders;
   };
 
-  /** Returns the workflow and the error code of each of the first failed runs. */
+  /** Returns the workflow and the error code of each of the first runs that failed without a cancellation. */
   async failedRuns(): Promise<readonly string[]> {
     const runs = await this.#list({ state: 'failed' });
-    return runs.map(({ plan, code }) => `${plan} with ${code}`);
+    return runs.flatMap(({ plan, code }) =>
+      code === 'RUN_CANCELLED' ? [] : `${plan} with ${code}`,
+    );
   }
 
   /** Lists the first runs for the timeline. `zeroMs` is the wall-clock time at which that starts. */
