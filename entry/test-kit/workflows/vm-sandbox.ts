@@ -40,6 +40,7 @@ export function compile(skill: SkillPackage): Script | undefined {
   return script;
 }
 
+const HOST_FRAMES_MAX = 20;
 let isIgnoringRejections = false;
 const announced = new WeakSet<Script>();
 
@@ -100,8 +101,12 @@ function markHandled(promise: Promise<unknown>): void {
 }
 
 /** Returns a context with its own queue of microtasks, which `drain` runs. */
-export const newContext = (): Context =>
-  createContext(constants.DONT_CONTEXTIFY, { microtaskMode: 'afterEvaluate' });
+export function newContext(): Context {
+  const context = createContext(constants.DONT_CONTEXTIFY, { microtaskMode: 'afterEvaluate' });
+  // Unlike in an isolate, the host's frames count against the limit, and come before the async callers.
+  context.Error.stackTraceLimit += HOST_FRAMES_MAX;
+  return context;
+}
 
 export const drain = (context: Context): void => DRAIN.runInContext(context);
 

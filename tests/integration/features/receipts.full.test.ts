@@ -202,6 +202,8 @@ it('states the CPU time of a failed call that the plan tolerates', async () => {
   const input = { name: 'a.pdf', text: 'x' };
   const steps = [{ id: 'bad', skill: 'file_parse', input, mayFail: true }];
   const target = { kind: 'plan', plan: { plan: 'tolerant', steps } } as const;
+  // The first call in a sandbox host can fit into the time that is allowed for loading the module.
+  await node.execute({ target });
   const { runId, usage } = await node.execute({ target });
   const { predicate } = verifyReceipt(valueIn(await node.query({ kind: 'receipt', run: runId })));
   expect(usage.cpuMs).toBeGreaterThan(0);

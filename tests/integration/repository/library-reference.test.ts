@@ -110,6 +110,7 @@ const CONTEXT: Readonly<Record<string, string>> = {
       initial: () => ({}),
       receive: { touch: () => {}, get: (_own, key: string) => key },
     });
+    declare const app: ScenarioApp, shop: Scenario;
     declare const kit: TestSystem, ref: RefOf<typeof session>;
     declare const weather: Handler<{ city: string }, { celsius: number }>, skill: typeof weather;
     declare const grants: SkillTest['grants'], fakes: SkillTest['fakes'];
