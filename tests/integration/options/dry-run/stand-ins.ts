@@ -171,6 +171,7 @@ const EXPERIMENTS: Replacements = {
     runExperiment: stopping(({ ready: { plan, seed, forMs }, load }) => [plan, seed, forMs, load]),
   },
   'chaos/sweep/shrink.ts': { shrink: recording(first, { schedule: [], from: {} }) },
+  'entry/test-kit/scenarios/explore.ts': { runSeed: stopping((_prepared, options) => options) },
   'cli/troubleshoot/drill.ts': {
     Drill: () =>
       class {
