@@ -87,7 +87,7 @@ function patternOf(line: string): RegExp {
     .map((part, index) => {
       if (index % 2 === 0) return RegExp.escape(part);
       if (part.includes('…')) return '[^]*?';
-      return part.startsWith('<') ? `(?${part}[\\w-]+)` : '\\s+';
+      return part.startsWith('<') ? `(?${part}[\\w-]+(?:,[\\w-]+)*)` : '\\s+';
     })
     .join('');
   // Without the boundaries, an expected "2" would match the output "12".
