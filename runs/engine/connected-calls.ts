@@ -216,8 +216,10 @@ export class ConnectedCalls {
   ): Promise<Execution | SkeinError | 'unsent' | 'detached'> {
     const run = this.#run;
     const { wanted, input, perform } = call.connected;
-    const isRepeatAfterCancel =
-      age === 'new' && call.live.cancellation !== undefined && !isLong(call.step);
+    const losses = run.recordOf(call.step.id, call.call)?.lost ?? 0;
+    // Only the repeat of a lost attempt can tell whether that took effect, so no cancellation stops it.
+    const settlesDoubt =
+      age === 'new' && (call.live.cancellation !== undefined || losses > 0) && !isLong(call.step);
     const refused = await run.beforeEffect(call);
     if (refused) return refused;
     const long = isLong(call.step)
@@ -240,7 +242,7 @@ export class ConnectedCalls {
         isDetached: () => this.#end !== undefined,
         isMoving: () => run.isResting && !run.record.paused,
         onStart: permit?.awaitsStart ? permit.start : undefined,
-        losses: run.recordOf(call.step.id, call.call)?.lost ?? 0,
+        losses,
       });
       ({ state } = end);
       const owner = this.#tools.slots.ownerOf(delivery.replica);
@@ -249,7 +251,7 @@ export class ConnectedCalls {
         : resultOf(end, wanted.tool, { ...delivery, owner }, local);
     };
     const execution = await perform(call, async (local) => {
-      if (call.live.cancellation && !isRepeatAfterCancel) local.abort.abort();
+      if (call.live.cancellation && !settlesDoubt) local.abort.abort();
       const allowed =
         age === 'new' && (await run.args.workflows.calls.authorizeTool(wanted.tool, input, local));
       if (allowed && !allowed.ok) return allowed;

@@ -133,3 +133,25 @@ it('retries the repeat of a lost call until a cancelled run knows its result', a
   const repeat = ({ attempt }) => attempt < 6 && Promise.reject(new Error('unavailable'));
   expect(await cancelledAfterLoss(repeat, 1_000)).toEqual(['charge a', 'ship a']);
 });
+
+it('repeats a lost call whenever the cancellation comes, also while the repeat is being recorded', async () => {
+  const calls = [];
+  const tools = recordingTools(calls);
+  const shipped = Array.from({ length: 60 }, () => Promise.withResolvers());
+  const ship = async (id, ctx) => {
+    if (ctx.attempt === 1) shipped[id].resolve();
+    else await sleep(3_000, undefined, { signal: ctx.signal });
+    return tools.ship.run(id, ctx);
+  };
+  const cancelOne = async (app, id) => {
+    const run = await app.start('order', id);
+    await shipped[id].promise;
+    await sleep(id * 5);
+    await run.cancel();
+  };
+  const load = (app) => Promise.all(shipped.map((_, id) => cancelOne(app, id)));
+  const setUp = () => ({ tools: { ...tools, ship: { ...idempotent(() => {}), run: ship } }, load });
+  await play(setUp, { faults: [always('lost-answers', { tool: 'ship' })] });
+  expect(calls.filter((call) => call.startsWith('ship'))).toHaveLength(shipped.length);
+  expect(calls.filter((call) => call.startsWith('refund'))).toEqual([]);
+});
