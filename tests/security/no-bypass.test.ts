@@ -56,6 +56,10 @@ const EXECUTES_TEXT: readonly Rule[] = [
     allowed: {
       'entry/test-kit/workflows/vm-sandbox.ts':
         'an author’s own workflow in the author’s own test; no node loads it',
+      'entry/test-kit/scenarios/simulation/loaded-code.ts':
+        'compiles the code of an author’s own scenario for a simulation; no real node loads it',
+      'entry/test-kit/scenarios/simulation/vm-host.ts':
+        'executes that code in the author’s own test or command; no real node loads it',
       'host/profile.ts': 'takes a CPU profile of a thread for an operator',
       'host/idle-heap.ts': 'requests a garbage collection of its own thread, and opens no port',
       'host/debugger.ts': 'attaches the user’s debugger to a command',
@@ -120,6 +124,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
       'kernel/load-actor.ts': 'an actor’s module; STAGES below lists every place that names one',
       'entry/test-kit/load-handler.ts':
         'an author’s own skill in the author’s own test; no node loads it',
+      'cli/chaos/scenario-file.ts': 'the scenario that its author names with `--scenario`',
       'cli/runs/debug-call.ts': 'an author’s own folder, loaded for their debugger',
       'cli/skills/dev-tools.ts':
         'the application’s own tools, which its author names to `skein dev`',
@@ -145,6 +150,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
     allowed: {
       'api/app/bundler-process.ts': 'bundles an application’s own folder; no node loads it',
       'chaos/environment/forbid-ambient.ts': 'disables `spawn` during a simulation',
+      'chaos/environment/virtual-globals.ts': 'refuses `spawn` in a simulated scenario',
       'host/faults/pause-process.ts':
         'a constant script that resumes a process paused by an injected fault',
       'host/os/linux/debian-packages.ts':
@@ -257,6 +263,8 @@ const STAGES: readonly Rule[] = [
       'api/http/run-views.ts': 'reads the source line of a step, not a skill',
       'cli/runs/show-workflow.ts': 'reads the source line of a step, not a skill',
       'chaos/environment/simulated-host.ts': 'selects one of the simulator’s built-in functions',
+      'entry/test-kit/scenarios/simulation/vm-host.ts':
+        'stands in for a host in the simulation of an author’s own scenario',
       'entry/test-kit/planner-check.ts':
         'searches a planner’s code for a name, and executes nothing',
       'cli/authoring/import-tools.ts': 'writes generated source into new skill folders',
