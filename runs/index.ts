@@ -22,44 +22,49 @@ export {
 } from './cluster/merge-results.ts';
 export { PartitionedRuns, type PartitionStatus } from './cluster/partitioned-runs.ts';
 export { isResult } from './cluster/peer-calls.ts';
-export { loadOf, RunGate } from './engine/admission.ts';
-export { type NodeApprovals, restoreApprovals, runOf } from './engine/approval-waits.ts';
-export { seedAfter, taskOf } from './engine/call-identity.ts';
-export { undoName } from './engine/compensation.ts';
-export type { DeploymentLookup, StartRouting } from './engine/deployment-lookup.ts';
-export { findByName } from './engine/deployment-lookup.ts';
-export type { FailureRule } from './engine/failure-rules.ts';
-export { isCallFailureCode } from './engine/failure-rules.ts';
+export { type NodeApprovals, restoreApprovals, runOf } from './engine/calls/approval-waits.ts';
+export { seedAfter, taskOf } from './engine/calls/call-identity.ts';
+export type { FailureRule } from './engine/calls/failure-rules.ts';
+export { isCallFailureCode } from './engine/calls/failure-rules.ts';
 export {
   FAILURE_RULES_FILE,
   failureRules,
   readFailureRules,
   rulesInForce,
-} from './engine/failure-rules-file.ts';
-export { forkIdForKey } from './engine/idempotent-fork-retry.ts';
+} from './engine/calls/failure-rules-file.ts';
+export type { Forward, ForwardReply, RemoteSteps } from './engine/calls/remote-protocol.ts';
+export { forkIdForKey } from './engine/control/idempotent-fork-retry.ts';
+export type {
+  FoundCallback,
+  RetryRun,
+  RunControl,
+  Upgraded,
+} from './engine/control/run-control.ts';
+export { RunController } from './engine/control/run-controller.ts';
+export { NodeRuns } from './engine/node-runs.ts';
+export { skillsOf, toolsOf } from './engine/plans/plan-agent-loop.ts';
+export { itemsOf, readsFiles } from './engine/plans/step-items.ts';
+export { undoName } from './engine/run/compensation.ts';
+export type { RunDefinition, WorkflowParts } from './engine/run/run-args.ts';
+export { BUDGET_UNITS } from './engine/run/run-budget.ts';
+export { readStartBy, refuseBeforeUpgrade } from './engine/run/start-deadline.ts';
+export type { RunCounter } from './engine/run-handles.ts';
+export type { WorkCounter } from './engine/scheduling/work-counter.ts';
+export { loadOf, RunGate } from './engine/start/admission.ts';
+export type { DeploymentLookup, StartRouting } from './engine/start/deployment-lookup.ts';
+export { findByName } from './engine/start/deployment-lookup.ts';
 export {
   IdempotentStarts,
   requestDigest,
   runIdForKey,
   withIdempotencyKeys,
-} from './engine/idempotent-start.ts';
-export { NodeRuns } from './engine/node-runs.ts';
-export { skillsOf, toolsOf } from './engine/plan-agent-loop.ts';
-export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
-export { checkTarget, prepare } from './engine/prepare-run.ts';
-export { withQuotaWaits } from './engine/quota-waits.ts';
-export type { Forward, ForwardReply, RemoteSteps } from './engine/remote-protocol.ts';
-export type { RunDefinition, WorkflowParts } from './engine/run-args.ts';
-export { BUDGET_UNITS } from './engine/run-budget.ts';
-export type { FoundCallback, RetryRun, RunControl, Upgraded } from './engine/run-control.ts';
-export { RunController } from './engine/run-controller.ts';
-export type { RunCounter } from './engine/run-handles.ts';
-export { CodeTargetSchema, readRequest } from './engine/run-request.ts';
-export { readStartBy, refuseBeforeUpgrade } from './engine/start-deadline.ts';
-export { itemsOf, readsFiles } from './engine/step-items.ts';
-export { isConcurrencyRefusal } from './engine/tenant-quotas.ts';
-export { refuseUnlisted, refuseUnlistedSkills } from './engine/unlisted-skills.ts';
-export type { WorkCounter } from './engine/work-counter.ts';
+} from './engine/start/idempotent-start.ts';
+export type { ExecuteRequest, PrepareParts } from './engine/start/prepare-run.ts';
+export { checkTarget, prepare } from './engine/start/prepare-run.ts';
+export { withQuotaWaits } from './engine/start/quota-waits.ts';
+export { CodeTargetSchema, readRequest } from './engine/start/run-request.ts';
+export { isConcurrencyRefusal } from './engine/start/tenant-quotas.ts';
+export { refuseUnlisted, refuseUnlistedSkills } from './engine/start/unlisted-skills.ts';
 export { eraseRuns, type RunTarget } from './erasure/erase-runs.ts';
 export { type ErasedRun, RunEraser } from './erasure/run-eraser.ts';
 export { FlowControl } from './flow/flow-control.ts';

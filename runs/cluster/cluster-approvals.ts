@@ -1,7 +1,7 @@
 /** Lists the approvals of all nodes, and sends a vote to the node that can count it. */
 import { isRunId, type NodeId, type Result, success } from '../../contracts/index.ts';
 import { type ApprovalView, listedApprovals } from '../../sandbox/index.ts';
-import { type NodeApprovals, runOf } from '../engine/approval-waits.ts';
+import { type NodeApprovals, runOf } from '../engine/calls/approval-waits.ts';
 import { newestApprovals } from './merge-results.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import { ASK_MS, checkedReply, isApproval, isLocated, OWNER_MS } from './peer-schemas.ts';

@@ -14,7 +14,7 @@ import {
   type TenantId,
   type Timers,
 } from '../../contracts/index.ts';
-import type { RunDefinition } from '../engine/run-args.ts';
+import type { RunDefinition } from '../engine/run/run-args.ts';
 import {
   type AccessRules,
   describeDifferences,

@@ -20,11 +20,11 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
-import { requestFork } from '../engine/idempotent-fork-retry.ts';
-import type { RunControl } from '../engine/run-control.ts';
-import type { RevokedAnswer } from '../engine/run-controller.ts';
-import type { NewRun } from '../engine/run-placement.ts';
-import { checkSent } from '../engine/signals.ts';
+import { requestFork } from '../engine/control/idempotent-fork-retry.ts';
+import type { RunControl } from '../engine/control/run-control.ts';
+import type { RevokedAnswer } from '../engine/control/run-controller.ts';
+import { checkSent } from '../engine/control/signals.ts';
+import type { NewRun } from '../engine/start/run-placement.ts';
 import type { QueuedRuns } from '../flow/gate-messages.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import { type RunTotals, sumBuckets } from '../history/run-statistics.ts';

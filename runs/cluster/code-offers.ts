@@ -10,8 +10,8 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
-import { type CodeOrigin, findInRelease } from '../engine/deployed-code.ts';
-import type { PrepareParts } from '../engine/prepare-run.ts';
+import { type CodeOrigin, findInRelease } from '../engine/start/deployed-code.ts';
+import type { PrepareParts } from '../engine/start/prepare-run.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import { checkedReply, isOfferedCode, OWNER_MS } from './peer-schemas.ts';
 

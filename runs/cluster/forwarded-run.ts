@@ -6,10 +6,10 @@
 import type { SkillPackage } from '../../contracts/index.ts';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
-import { skillsOf } from '../engine/plan-agent-loop.ts';
-import { type PrepareParts, readsNodeFiles, underOwnRules } from '../engine/prepare-run.ts';
-import type { RunDefinition } from '../engine/run-args.ts';
-import type { NewRun } from '../engine/run-placement.ts';
+import { skillsOf } from '../engine/plans/plan-agent-loop.ts';
+import type { RunDefinition } from '../engine/run/run-args.ts';
+import { type PrepareParts, readsNodeFiles, underOwnRules } from '../engine/start/prepare-run.ts';
+import type { NewRun } from '../engine/start/run-placement.ts';
 import { StoredPackages } from '../history/stored-packages.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
 import type { ValueLookup } from './run-values.ts';

@@ -29,12 +29,12 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
-import type { NodeApprovals } from '../engine/approval-waits.ts';
-import type { DeployedCodeParts } from '../engine/deployed-code.ts';
+import type { NodeApprovals } from '../engine/calls/approval-waits.ts';
+import type { RunController } from '../engine/control/run-controller.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
-import type { PrepareParts } from '../engine/prepare-run.ts';
-import type { RunController } from '../engine/run-controller.ts';
-import type { RunPlacement } from '../engine/run-placement.ts';
+import type { DeployedCodeParts } from '../engine/start/deployed-code.ts';
+import type { PrepareParts } from '../engine/start/prepare-run.ts';
+import type { RunPlacement } from '../engine/start/run-placement.ts';
 import type { RunEraser } from '../erasure/run-eraser.ts';
 import { type KeepSettings, periodsOf } from '../history/retention.ts';
 import type { RunIndex } from '../history/run-index.ts';

@@ -10,9 +10,9 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import type { Vote } from '../../sandbox/index.ts';
-import type { NodeApprovals } from '../engine/approval-waits.ts';
-import type { CodeOrigin } from '../engine/deployed-code.ts';
-import type { RevokedAnswer } from '../engine/run-controller.ts';
+import type { NodeApprovals } from '../engine/calls/approval-waits.ts';
+import type { RevokedAnswer } from '../engine/control/run-controller.ts';
+import type { CodeOrigin } from '../engine/start/deployed-code.ts';
 import type { ErasureStep } from '../erasure/run-eraser.ts';
 import type { ForkRun } from '../history/fork-run.ts';
 import type { Delivery } from '../requests/delivery.ts';

@@ -3,7 +3,7 @@ import type { Partitions } from '../../cluster/index.ts';
 import { type Clock, cleanupIntervalOf, isRunId, type RunId } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { approvalActor } from '../../sandbox/index.ts';
-import { type NodeApprovals, runOf } from '../engine/approval-waits.ts';
+import { type NodeApprovals, runOf } from '../engine/calls/approval-waits.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import { runStream } from '../history/run-log.ts';
 import type { RetentionPeriods } from '../history/run-table.ts';

@@ -16,11 +16,11 @@ import {
   withDetails,
 } from '../../contracts/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
-import type { NodeApprovals } from '../engine/approval-waits.ts';
+import type { NodeApprovals } from '../engine/calls/approval-waits.ts';
+import type { RetryRun, RunControl } from '../engine/control/run-control.ts';
+import type { RevokedAnswer, RunController } from '../engine/control/run-controller.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
-import type { RetryRun, RunControl } from '../engine/run-control.ts';
-import type { RevokedAnswer, RunController } from '../engine/run-controller.ts';
-import type { NewRun } from '../engine/run-placement.ts';
+import type { NewRun } from '../engine/start/run-placement.ts';
 import type { ErasureStep, RunEraser } from '../erasure/run-eraser.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import type { Delivered, Delivery } from '../requests/delivery.ts';

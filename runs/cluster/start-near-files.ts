@@ -4,8 +4,8 @@
  */
 import type { Partitions } from '../../cluster/index.ts';
 import type { NodeId, Result, StructuredOutcome } from '../../contracts/index.ts';
-import { readsNodeFiles } from '../engine/prepare-run.ts';
-import type { NewRun } from '../engine/run-placement.ts';
+import { readsNodeFiles } from '../engine/start/prepare-run.ts';
+import type { NewRun } from '../engine/start/run-placement.ts';
 import type { RunEvent } from '../history/events.ts';
 import { clusterUnavailable } from './run-router.ts';
 

@@ -17,7 +17,7 @@ import {
 } from '../../contracts/index.ts';
 import { CODE_WALL_MS, checkManifest, grantsFrom } from '../../contracts/schemas.ts';
 import { loadCodeRunner, packageOf, type SkillRegistry } from '../../skills/index.ts';
-import type { RunDefinition } from '../engine/run-args.ts';
+import type { RunDefinition } from '../engine/run/run-args.ts';
 import { workflowPlan } from '../workflow/definition.ts';
 
 /** The name of the package, which is the principal of submitted code in a policy. */

@@ -34,32 +34,32 @@ import type { StoredTraces } from '../history/stored-traces.ts';
 import { BusinessKeys } from '../requests/business-keys.ts';
 import { executeKeyed } from '../requests/keyed-start.ts';
 import { StreamReader } from '../streams/stream-reader.ts';
-import { isOwnHalt } from './attempt.ts';
-import { findDeployed } from './deployed-code.ts';
-import { withDeploymentLabel } from './deployment-lookup.ts';
-import { ExternalEvents } from './external-events.ts';
-import type { TenantBacklog } from './fair-places.ts';
-import { InheritedKeys } from './inherited-keys.ts';
-import { LongTools } from './long-tools.ts';
-import type { ExecuteRequest } from './prepare-run.ts';
-import { RelatedRuns } from './related-runs.ts';
-import type { RemoteSteps } from './remote-protocol.ts';
-import { type Incarnation, type ResumeParts, ResumeQueue } from './resume-queue.ts';
-import { runActor } from './run-actor.ts';
-import { RunApprovals } from './run-approvals.ts';
+import { isOwnHalt } from './calls/attempt.ts';
+import { LongTools } from './calls/long-tools.ts';
+import type { RemoteSteps } from './calls/remote-protocol.ts';
+import { ExternalEvents } from './control/external-events.ts';
+import { InheritedKeys } from './control/inherited-keys.ts';
+import { RunApprovals } from './control/run-approvals.ts';
+import { runActor } from './run/run-actor.ts';
 import {
   type RelatedDefinition,
   type RunDefinition,
   type RunEnd,
   type RunParts,
   runStarted,
-} from './run-args.ts';
-import { isScheduled } from './run-definition.ts';
+} from './run/run-args.ts';
 import { type RunHandle, RunHandles, type RunHandlesParts } from './run-handles.ts';
-import type { NewRun } from './run-placement.ts';
-import { RunScheduler, type RunSchedulerParts } from './run-scheduler.ts';
-import { RunStarts } from './run-starts.ts';
-import { type QuotaSource, TenantQuotas } from './tenant-quotas.ts';
+import type { TenantBacklog } from './scheduling/fair-places.ts';
+import { type Incarnation, type ResumeParts, ResumeQueue } from './scheduling/resume-queue.ts';
+import { RunScheduler, type RunSchedulerParts } from './scheduling/run-scheduler.ts';
+import { findDeployed } from './start/deployed-code.ts';
+import { withDeploymentLabel } from './start/deployment-lookup.ts';
+import type { ExecuteRequest } from './start/prepare-run.ts';
+import { RelatedRuns } from './start/related-runs.ts';
+import { isScheduled } from './start/run-definition.ts';
+import type { NewRun } from './start/run-placement.ts';
+import { RunStarts } from './start/run-starts.ts';
+import { type QuotaSource, TenantQuotas } from './start/tenant-quotas.ts';
 
 export interface NodeRunsParts
   extends RunParts,

@@ -13,9 +13,9 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import { isStreamOnly, type RunEvent } from '../history/events.ts';
-import type { runActor } from './run-actor.ts';
-import { logFailure } from './run-request.ts';
-import type { RunNames, WorkCounter } from './work-counter.ts';
+import type { runActor } from './run/run-actor.ts';
+import type { RunNames, WorkCounter } from './scheduling/work-counter.ts';
+import { logFailure } from './start/run-request.ts';
 
 /** `place` is the event's position in the run's event history from 1, or 0 for a transient event. */
 export type RunListener = (event: RunEvent, place: number) => void;

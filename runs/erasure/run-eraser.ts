@@ -2,7 +2,7 @@
 import { type Result, type RunId, resultOf, skeinError, valueIn } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
-import { isOpen } from '../engine/related-runs.ts';
+import { isOpen } from '../engine/start/related-runs.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';

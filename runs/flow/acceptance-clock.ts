@@ -1,6 +1,6 @@
 /** Puts the runs that a node accepts in the order that flow control follows. */
 import type { Clock, TenantId } from '../../contracts/index.ts';
-import type { RelatedDefinition } from '../engine/run-args.ts';
+import type { RelatedDefinition } from '../engine/run/run-args.ts';
 import { FLOW_LABEL } from '../workflow/definition.ts';
 
 export class AcceptanceClock {

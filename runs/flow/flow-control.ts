@@ -1,8 +1,8 @@
 /** Connects the runs of a node to their flow control gates. */
 import { INTERNAL_ACCESS, type VirtualActors } from '../../cluster/index.ts';
 import { type FlowGate, failure, type Result, success } from '../../contracts/index.ts';
-import type { FlowGates } from '../engine/run-args.ts';
-import type { RunControl } from '../engine/run-control.ts';
+import type { RunControl } from '../engine/control/run-control.ts';
+import type { FlowGates } from '../engine/run/run-args.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { RunTable } from '../history/run-table.ts';
 import { FLOW_LABEL } from '../workflow/definition.ts';

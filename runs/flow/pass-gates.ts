@@ -3,8 +3,8 @@
  * that must wait is suspended until its gate invites it.
  */
 import { type FlowGate, type Result, skeinError, sleep } from '../../contracts/index.ts';
-import type { FlowGates } from '../engine/run-args.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import type { FlowGates } from '../engine/run/run-args.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import { type AdmissionRecord, gateSignal } from '../history/admission-record.ts';
 import { codeOf } from '../workflow/definition.ts';
 import { type ClaimAnswer, laterRun } from './gate-messages.ts';

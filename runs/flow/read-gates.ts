@@ -8,8 +8,8 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import { termsNow } from '../engine/run-args.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import { termsNow } from '../engine/run/run-args.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import {
   applyToWorkflow,
   newWorkflowRecord,

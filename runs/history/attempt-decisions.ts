@@ -19,7 +19,7 @@ import type {
   StructuredOutcome,
 } from '../../contracts/index.ts';
 import type { TapedEffect } from '../../sandbox/index.ts';
-import { retryDelayMs } from '../engine/retry-policy.ts';
+import { retryDelayMs } from '../engine/calls/retry-policy.ts';
 import type { RunEvent } from './events.ts';
 import { applyEvent, newRecord, type RunRecord } from './run-record.ts';
 

@@ -18,7 +18,7 @@ import type {
   Usage,
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
-import type { Wait } from '../engine/plan-waits.ts';
+import type { Wait } from '../engine/plans/plan-waits.ts';
 import type { ToolDelivery } from '../tools/deliveries.ts';
 import type { AttemptsOmitted, CallNoted } from './call-events.ts';
 import type { StreamContinued, StreamEntry } from './stream-events.ts';

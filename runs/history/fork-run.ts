@@ -18,12 +18,12 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
-import { undoName } from '../engine/compensation.ts';
-import { labelsAfterStoredMove } from '../engine/deployment-lookup.ts';
-import { skillsOf } from '../engine/plan-agent-loop.ts';
-import type { ExecuteRequest, Prepared } from '../engine/prepare-run.ts';
-import type { RunDefinition } from '../engine/run-args.ts';
-import { beginTrace } from '../engine/run-request.ts';
+import { skillsOf } from '../engine/plans/plan-agent-loop.ts';
+import { undoName } from '../engine/run/compensation.ts';
+import type { RunDefinition } from '../engine/run/run-args.ts';
+import { labelsAfterStoredMove } from '../engine/start/deployment-lookup.ts';
+import type { ExecuteRequest, Prepared } from '../engine/start/prepare-run.ts';
+import { beginTrace } from '../engine/start/run-request.ts';
 import { inputProblem, mergeInput } from '../plan/plan-file.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
 import { FORK_LABEL } from '../workflow/definition.ts';

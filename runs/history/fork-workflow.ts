@@ -14,7 +14,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { loadValue } from '../../store/index.ts';
-import type { WorkflowParts } from '../engine/run-args.ts';
+import type { WorkflowParts } from '../engine/run/run-args.ts';
 import { mergeInput } from '../plan/plan-file.ts';
 import { effectsOfHostCall } from '../workflow/call-targets.ts';
 import { openCallbackIn } from '../workflow/callbacks.ts';

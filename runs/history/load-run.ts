@@ -15,7 +15,7 @@ import {
   type TraceContext,
 } from '../../contracts/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
-import type { RunArgs, RunDefinition } from '../engine/run-args.ts';
+import type { RunArgs, RunDefinition } from '../engine/run/run-args.ts';
 import { type RunLog, runStream } from './run-log.ts';
 import { recordOf } from './run-record.ts';
 import { StoredPackages } from './stored-packages.ts';

@@ -33,10 +33,10 @@ import {
 import { readTextFile } from '../../host/index.ts';
 import { revealsSecret, type TapedEffect } from '../../sandbox/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
-import type { VerificationFacts } from '../engine/attempt.ts';
-import { compensationOf, isUndo, outputsOf, undoName } from '../engine/compensation.ts';
-import { targetOfCall } from '../engine/plan-agent-loop.ts';
-import { chunksOf, type Item, itemsOf, readItem, readsFiles } from '../engine/step-items.ts';
+import type { VerificationFacts } from '../engine/calls/attempt.ts';
+import { targetOfCall } from '../engine/plans/plan-agent-loop.ts';
+import { chunksOf, type Item, itemsOf, readItem, readsFiles } from '../engine/plans/step-items.ts';
+import { compensationOf, isUndo, outputsOf, undoName } from '../engine/run/compensation.ts';
 import type { Scope } from '../plan/references.ts';
 import { codeKeyOf } from '../workflow/definition.ts';
 import { type AttemptDecisions, decisionsIn } from './attempt-decisions.ts';

@@ -12,7 +12,7 @@ import {
   type SkillPackage,
 } from '../../contracts/index.ts';
 import { grantsPolicy, type RunQueue, type Sandbox } from '../../sandbox/index.ts';
-import { seedOf } from '../engine/attempt.ts';
+import { seedOf } from '../engine/calls/attempt.ts';
 import {
   type AttemptDecisions,
   compareDecisions,

@@ -22,7 +22,7 @@ import {
   whyFailed,
 } from '../../contracts/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
-import type { Wait } from '../engine/plan-waits.ts';
+import type { Wait } from '../engine/plans/plan-waits.ts';
 import { applyNotes } from './call-report.ts';
 import { type LoadedRun, loadForReport } from './load-run.ts';
 import { CallInputs } from './recording.ts';

@@ -18,7 +18,7 @@ import {
   type TraceHeaders,
 } from '../../contracts/index.ts';
 import { CALLER_TRACE, LINK, type SpanRecord } from '../../telemetry/index.ts';
-import type { Wait } from '../engine/plan-waits.ts';
+import type { Wait } from '../engine/plans/plan-waits.ts';
 import type { RunEvent, RunStarted } from './events.ts';
 
 /** Identifies one call of a step. */

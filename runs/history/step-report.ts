@@ -1,7 +1,7 @@
 /** The report of one step, of a plan or of workflow code. */
 
 import type { CallSite, Plan, RunId, Usage } from '../../contracts/index.ts';
-import type { RunDefinition } from '../engine/run-args.ts';
+import type { RunDefinition } from '../engine/run/run-args.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
 import { type CallReport, reportCall } from './call-report.ts';
 import type { RunRecord } from './run-record.ts';

@@ -1,8 +1,8 @@
 /** The parts of a run report that are different for workflow code, whose steps are its commands. */
 import { isRunId, type Json, type RunId } from '../../contracts/index.ts';
 import { type JournalReader, loadValue } from '../../store/index.ts';
-import type { Wait } from '../engine/plan-waits.ts';
-import type { RunDefinition } from '../engine/run-args.ts';
+import type { Wait } from '../engine/plans/plan-waits.ts';
+import type { RunDefinition } from '../engine/run/run-args.ts';
 import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
 import { gateSignal } from './admission-record.ts';
 import type { LoadedRun } from './load-run.ts';

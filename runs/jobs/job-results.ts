@@ -1,6 +1,6 @@
 /** Turns the answers of a job's actions into results, and counts those. */
 import type { JobAction, JobReport, JobResult, Result } from '../../contracts/index.ts';
-import type { Upgraded } from '../engine/run-control.ts';
+import type { Upgraded } from '../engine/control/run-control.ts';
 
 /** The counts of a report. */
 export type JobTotals = Pick<JobReport, 'runs' | 'reasons'>;

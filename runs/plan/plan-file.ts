@@ -22,8 +22,8 @@ import {
 } from '../../contracts/index.ts';
 import { PlanSchema, readDocument, StepSchema } from '../../contracts/schemas.ts';
 import { readBounded } from '../../host/index.ts';
-import { toolsOf } from '../engine/plan-agent-loop.ts';
-import { readsFiles } from '../engine/step-items.ts';
+import { toolsOf } from '../engine/plans/plan-agent-loop.ts';
+import { readsFiles } from '../engine/plans/step-items.ts';
 import { conditionProblem, referencesOf } from './conditions.ts';
 import { stepsBlockedByCycle } from './plan-graph.ts';
 import { referenceProblem, referencesIn, stepOf } from './references.ts';

@@ -15,9 +15,9 @@ import {
   type SkillPackage,
   type Step,
 } from '../../contracts/index.ts';
-import { undoName } from '../engine/compensation.ts';
-import { toolsOf } from '../engine/plan-agent-loop.ts';
-import { readsFiles } from '../engine/step-items.ts';
+import { toolsOf } from '../engine/plans/plan-agent-loop.ts';
+import { readsFiles } from '../engine/plans/step-items.ts';
+import { undoName } from '../engine/run/compensation.ts';
 import { comparisonsOf, referencesOf } from './conditions.ts';
 import { referencesIn, stepOf } from './references.ts';
 

@@ -3,8 +3,8 @@ import type { ContractTerms, RunMessage } from '../../actors/index.ts';
 import { failure, logIdsOf, type Result, success, type TenantId } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
-import { type DeploymentLookup, findByName } from '../engine/deployment-lookup.ts';
-import type { WorkflowParts } from '../engine/run-args.ts';
+import type { WorkflowParts } from '../engine/run/run-args.ts';
+import { type DeploymentLookup, findByName } from '../engine/start/deployment-lookup.ts';
 import { isDelay, type Sending, sendStart, sendToRun } from './send-request.ts';
 
 export interface ActorRequestParts {

@@ -14,17 +14,17 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import { loadValue } from '../../store/index.ts';
-import { withNonce } from '../engine/call-identity.ts';
-import { runIdBeside } from '../engine/colocated-run-id.ts';
-import type { DeploymentLookup } from '../engine/deployment-lookup.ts';
-import type { RelatedRuns } from '../engine/related-runs.ts';
+import { withNonce } from '../engine/calls/call-identity.ts';
 import type {
   KeyHandover,
   RelatedDefinition,
   RunDefinition,
   Signalled,
-} from '../engine/run-args.ts';
-import { onServingCode } from '../engine/serving-code.ts';
+} from '../engine/run/run-args.ts';
+import { runIdBeside } from '../engine/start/colocated-run-id.ts';
+import type { DeploymentLookup } from '../engine/start/deployment-lookup.ts';
+import type { RelatedRuns } from '../engine/start/related-runs.ts';
+import { onServingCode } from '../engine/start/serving-code.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { RunTable } from '../history/run-table.ts';
 import {

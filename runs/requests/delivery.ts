@@ -8,8 +8,8 @@ import type {
   TenantId,
   TraceHeaders,
 } from '../../contracts/index.ts';
-import { runIdBeside } from '../engine/colocated-run-id.ts';
-import type { NewRun } from '../engine/run-placement.ts';
+import { runIdBeside } from '../engine/start/colocated-run-id.ts';
+import type { NewRun } from '../engine/start/run-placement.ts';
 import type { RunEvent } from '../history/events.ts';
 
 export interface NamedSignal {

@@ -12,8 +12,8 @@ import {
   skeinError,
   valueIn,
 } from '../../contracts/index.ts';
-import type { ExecuteRequest } from '../engine/prepare-run.ts';
-import type { NewRun } from '../engine/run-placement.ts';
+import type { ExecuteRequest } from '../engine/start/prepare-run.ts';
+import type { NewRun } from '../engine/start/run-placement.ts';
 import type { RunEvent } from '../history/events.ts';
 import { type RunDeliveries, startDelivery } from './delivery.ts';
 

@@ -13,11 +13,16 @@ import {
 } from '../../contracts/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
-import { freeOrOwnId } from '../engine/call-identity.ts';
+import { freeOrOwnId } from '../engine/calls/call-identity.ts';
+import type { RunControl } from '../engine/control/run-control.ts';
+import {
+  answerToRepeat,
+  oversizedSignal,
+  type Signal,
+  signalOf,
+} from '../engine/control/signals.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
-import { isOpen } from '../engine/related-runs.ts';
-import type { RunControl } from '../engine/run-control.ts';
-import { answerToRepeat, oversizedSignal, type Signal, signalOf } from '../engine/signals.ts';
+import { isOpen } from '../engine/start/related-runs.ts';
 import type { Idempotency, RunEvent } from '../history/events.ts';
 import { readRun } from '../history/load-run.ts';
 import { type RunRecord, recordOf } from '../history/run-record.ts';

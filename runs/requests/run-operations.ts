@@ -5,7 +5,7 @@
 import Type, { type Static, type TObject, type TProperties, type TSchema } from 'typebox';
 import { PlanSchema, TraceHeadersSchema } from '../../contracts/schemas.ts';
 import { HALT_TEXT_MAX } from '../../sandbox/index.ts';
-import type { RunControl } from '../engine/run-control.ts';
+import type { RunControl } from '../engine/control/run-control.ts';
 
 /** Nodes send `resume` as `goOn`, which is the name that earlier releases accept. */
 export type RunMethod = Exclude<keyof RunControl, 'follow' | 'resume' | 'completeCallback'>;

@@ -14,10 +14,10 @@ import {
 } from '../../contracts/index.ts';
 import type { RunsRequest } from '../../contracts/schemas.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { withNonce } from '../engine/call-identity.ts';
-import type { RunDefinition, WorkflowParts } from '../engine/run-args.ts';
-import { beginTrace } from '../engine/run-request.ts';
-import { rateDelayMs } from '../engine/tenant-quotas.ts';
+import { withNonce } from '../engine/calls/call-identity.ts';
+import type { RunDefinition, WorkflowParts } from '../engine/run/run-args.ts';
+import { beginTrace } from '../engine/start/run-request.ts';
+import { rateDelayMs } from '../engine/start/tenant-quotas.ts';
 import { STARTED_BY_LABEL, tighter, workflowPlan } from '../workflow/definition.ts';
 import { type Delivered, type Delivery, idOfKey, startDelivery } from './delivery.ts';
 

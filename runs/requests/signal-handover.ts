@@ -1,7 +1,7 @@
 /** Keeps a signal-with-start from being lost to a run that ends without reading it. */
 import { type Result, type RunId, success, type WorkflowStatus } from '../../contracts/index.ts';
-import type { Signalled } from '../engine/run-args.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import type { Signalled } from '../engine/run/run-args.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { GENERATION_LABEL } from '../workflow/definition.ts';
 

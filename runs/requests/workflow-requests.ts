@@ -11,8 +11,8 @@ import {
 } from '../../contracts/index.ts';
 import { readRunsRequest } from '../../contracts/schemas.ts';
 import { principalOf } from '../../sandbox/index.ts';
-import type { RunContext } from '../engine/run-context.ts';
-import { servingCode } from '../engine/serving-code.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
+import { servingCode } from '../engine/start/serving-code.ts';
 import { codeKeyOf, codeOf, isDeployedWith, skillKeyOf } from '../workflow/definition.ts';
 import type { Command } from '../workflow/guest-output.ts';
 import { childStepOf, fieldOf } from '../workflow/request-order.ts';

@@ -10,7 +10,7 @@ import {
   skeinError,
   type TimerHandle,
 } from '../../contracts/index.ts';
-import type { RunContext, RunStream } from '../engine/run-context.ts';
+import type { RunContext, RunStream } from '../engine/run/run-context.ts';
 import type { RunEvent } from '../history/events.ts';
 import { sequenceAfter, sourceKeyOf } from '../history/stream-record.ts';
 

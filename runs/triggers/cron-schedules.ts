@@ -39,8 +39,8 @@ import {
 import { SchedulesFileSchema } from '../../contracts/schemas.ts';
 import { readConfig } from '../../host/config-file.ts';
 import { readBounded } from '../../host/index.ts';
-import type { ExecuteRequest } from '../engine/prepare-run.ts';
-import { readRequest } from '../engine/run-request.ts';
+import type { ExecuteRequest } from '../engine/start/prepare-run.ts';
+import { readRequest } from '../engine/start/run-request.ts';
 import type { RunState } from '../history/run-summary.ts';
 import { checkPlan, isModule, readPlan, rejectPlanModule } from '../plan/plan-file.ts';
 import { lastBefore, nextAfter, timesProblem, timesWarning } from './cron.ts';

@@ -19,7 +19,7 @@ import {
   type WebhookDelivery,
 } from '../../contracts/index.ts';
 import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
-import { readStartBy } from '../engine/start-deadline.ts';
+import { readStartBy } from '../engine/run/start-deadline.ts';
 import type { RunTarget } from '../erasure/erase-runs.ts';
 import { PARENT_LABEL } from '../workflow/definition.ts';
 import { DeliveryLog, type RepeatRule } from './delivery-log.ts';

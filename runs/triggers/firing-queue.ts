@@ -3,7 +3,7 @@
  * If all fired together, their starts would fill the event loop, and delay requests and failovers by many seconds.
  */
 import type { Clock, Timers } from '../../contracts/index.ts';
-import { DelayLimit } from '../engine/delay-limit.ts';
+import { DelayLimit } from '../engine/scheduling/delay-limit.ts';
 
 /** Each burst begins with this limit, which then follows the delay of the event loop. */
 const INITIAL_TENANTS = 8;

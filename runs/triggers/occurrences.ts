@@ -7,7 +7,7 @@ import {
   type StructuredOutcome,
   success,
 } from '../../contracts/index.ts';
-import type { ExecuteRequest } from '../engine/prepare-run.ts';
+import type { ExecuteRequest } from '../engine/start/prepare-run.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { RunReport } from '../history/run-report.ts';
 import type { RunSummary } from '../history/run-summary.ts';

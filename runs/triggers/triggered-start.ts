@@ -17,7 +17,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import { refuseReservedLabels } from '../../contracts/schemas.ts';
-import { runIdForKey } from '../engine/idempotent-start.ts';
+import { runIdForKey } from '../engine/start/idempotent-start.ts';
 import { beginRun, type RunStarter } from './occurrences.ts';
 
 /** A workflow that an event starts. */

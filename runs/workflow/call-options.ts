@@ -2,7 +2,7 @@
 import Type, { type Static } from 'typebox';
 import { closed, LIMITS } from '../../contracts/index.ts';
 import { RetrySchema } from '../../contracts/schemas.ts';
-import type { CallStep } from '../engine/workflow-call-options.ts';
+import type { CallStep } from '../engine/calls/workflow-call-options.ts';
 
 const HEARTBEAT_TIMEOUT_MS_MIN = 1_000;
 /** The default of the longest backoff if retries go on for a stated time. */

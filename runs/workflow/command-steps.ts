@@ -14,9 +14,9 @@ import {
 } from '../../contracts/index.ts';
 import { callSiteOf } from '../../sandbox/index.ts';
 import { callSitesIn } from '../code/call-sites.ts';
-import { suppliedOutput } from '../engine/attempt.ts';
-import { type CallTarget, LiveStep } from '../engine/live-step.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import { suppliedOutput } from '../engine/calls/attempt.ts';
+import { type CallTarget, LiveStep } from '../engine/calls/live-step.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import type { CommandRoute, WorkflowRecord } from '../history/workflow-record.ts';
 import type { CallTargets } from './call-targets.ts';
 import { codeOf } from './definition.ts';

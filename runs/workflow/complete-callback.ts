@@ -9,7 +9,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import type { FoundCallback, RunControl } from '../engine/run-control.ts';
+import type { FoundCallback, RunControl } from '../engine/control/run-control.ts';
 import { parseCallbackUrl } from './callbacks.ts';
 
 /** The sender of an answer in the event history. */

@@ -12,7 +12,7 @@ import {
   type SkeinError,
   success,
 } from '../../contracts/index.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import type { WantedTool } from '../tools/replica-slots.ts';
 import { codeOf } from './definition.ts';
 

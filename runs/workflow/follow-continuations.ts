@@ -1,5 +1,5 @@
 import { lostTrackOf, type StructuredOutcome } from '../../contracts/index.ts';
-import type { RunControl } from '../engine/run-control.ts';
+import type { RunControl } from '../engine/control/run-control.ts';
 import type { RunEvent } from '../history/events.ts';
 
 /** Waits for the last run of a workflow that continues as new, and returns the outcome of that one. */

@@ -13,9 +13,9 @@ import {
 } from '../../contracts/index.ts';
 import type { RefOf } from '../../kernel/index.ts';
 import { judgeRepetition } from '../../sandbox/index.ts';
-import { taskOf } from '../engine/call-identity.ts';
-import type { CallTarget, LiveCall } from '../engine/live-step.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import { taskOf } from '../engine/calls/call-identity.ts';
+import type { CallTarget, LiveCall } from '../engine/calls/live-step.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import { isLost } from '../history/run-record.ts';
 import { codeOf } from './definition.ts';
 import type { Command, CommandOptions } from './guest-output.ts';

@@ -6,7 +6,7 @@
 import type { OfAttempt } from '../../actors/index.ts';
 import { type ResponsePart, type Result, success } from '../../contracts/index.ts';
 import type { Demand } from '../../sandbox/index.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { isCutOff, type Rewound, rewindResponse } from '../history/workflow-stream.ts';
 import type { WorkflowInstance } from './workflow-instance.ts';

@@ -5,7 +5,7 @@
  */
 import { skeinError } from '../../contracts/index.ts';
 import { atCall } from '../code/code-error.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import type { RunFailure } from '../history/events.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import type { CommandSteps } from './command-steps.ts';

@@ -10,10 +10,10 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { loadValue, type StoredValue } from '../../store/index.ts';
+import type { RunControl } from '../engine/control/run-control.ts';
+import { type Signal, signalOf } from '../engine/control/signals.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
-import type { RunControl } from '../engine/run-control.ts';
 import type { RunListener } from '../engine/run-handles.ts';
-import { type Signal, signalOf } from '../engine/signals.ts';
 import { readRun } from '../history/load-run.ts';
 import { recordOf } from '../history/run-record.ts';
 import type { Command } from './guest-output.ts';

@@ -13,8 +13,8 @@ import {
   type RunId,
   success,
 } from '../../contracts/index.ts';
-import type { SentUpdate } from '../engine/run-control.ts';
-import { checkSent } from '../engine/signals.ts';
+import type { SentUpdate } from '../engine/control/run-control.ts';
+import { checkSent } from '../engine/control/signals.ts';
 
 const TIMEOUT_MS = 30_000;
 /** The longest wait for a reply. */

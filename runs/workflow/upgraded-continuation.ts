@@ -1,7 +1,7 @@
 /** Moves a workflow to the deployed code when it continues as new. */
 import { type Failure, failure, logIdsOf, success } from '../../contracts/index.ts';
-import { type RelatedDefinition, termsNow } from '../engine/run-args.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import { type RelatedDefinition, termsNow } from '../engine/run/run-args.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import { newWorkflowRecord } from '../history/workflow-record.ts';
 import { codeOf, withCode } from './definition.ts';
 import { notLoadable } from './upgrade-check.ts';

@@ -1,6 +1,6 @@
 /** Keeps an upload from reaching the tools that its API key could not call otherwise. */
 import { type Failure, failure } from '../../contracts/index.ts';
-import type { RunArgs } from '../engine/run-args.ts';
+import type { RunArgs } from '../engine/run/run-args.ts';
 import { codeOf } from './definition.ts';
 
 const deny = (tool: string, remedy: string): Failure =>

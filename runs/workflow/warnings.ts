@@ -1,6 +1,6 @@
 /** Tells a workflow's author what the engine has done where it cannot know what they meant. */
 import { logIdsOf, printable } from '../../contracts/index.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import type { Handover } from '../requests/signal-handover.ts';
 import { isCallbackSignal } from './callbacks.ts';
 import { codeOf, memberOf } from './definition.ts';

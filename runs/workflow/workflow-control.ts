@@ -15,11 +15,15 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
-import { type DeployedCodeParts, type Forwarded, findDeployed } from '../engine/deployed-code.ts';
-import { labelsAfterMove } from '../engine/deployment-lookup.ts';
+import type { RunControl, Upgraded } from '../engine/control/run-control.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
-import type { RunDefinition, WorkflowParts } from '../engine/run-args.ts';
-import type { RunControl, Upgraded } from '../engine/run-control.ts';
+import type { RunDefinition, WorkflowParts } from '../engine/run/run-args.ts';
+import {
+  type DeployedCodeParts,
+  type Forwarded,
+  findDeployed,
+} from '../engine/start/deployed-code.ts';
+import { labelsAfterMove } from '../engine/start/deployment-lookup.ts';
 import { type LoadedRun, loadRun, readRun } from '../history/load-run.ts';
 import { isUndelivered, type RunRecord, recordOf, waitsIn } from '../history/run-record.ts';
 import { actedLength, type WorkflowRecord } from '../history/workflow-record.ts';

@@ -33,8 +33,8 @@ import {
 import { callSiteOf, seedWords } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import { activatedPackage } from '../code/code-run.ts';
-import type { RunDefinition } from '../engine/run-args.ts';
-import { isScheduled } from '../engine/run-definition.ts';
+import type { RunDefinition } from '../engine/run/run-args.ts';
+import { isScheduled } from '../engine/start/run-definition.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import {
   deliveryOf,

@@ -1,6 +1,6 @@
 /** Adds what a workflow's own code emits to the stream of its run. */
 import { type EmittedItems, type Json, type Result, success } from '../../contracts/index.ts';
-import type { RunContext } from '../engine/run-context.ts';
+import type { RunContext } from '../engine/run/run-context.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { readItems } from './guest-output.ts';
 

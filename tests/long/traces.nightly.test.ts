@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, it } from 'vitest';
 import { startNode } from '../../entry/start.ts';
-import type { ExecuteRequest } from '../../runs/engine/prepare-run.ts';
+import type { ExecuteRequest } from '../../runs/engine/start/prepare-run.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { until } from '../support/until.ts';
 

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { checker, ERROR_TABLE, type Json, type StructuredOutcome } from '../../contracts/index.ts';
 import { OutcomeSchema } from '../../contracts/schemas.ts';
 import { startNode } from '../../entry/start.ts';
-import type { ExecuteRequest } from '../../runs/engine/prepare-run.ts';
+import type { ExecuteRequest } from '../../runs/engine/start/prepare-run.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import { badRequest, badText, build, HOSTILE } from '../support/fault-requests.ts';
 import { refusingHost } from '../support/own-addresses.ts';

@@ -180,7 +180,7 @@ const STAGES: readonly Rule[] = [
     what: 'a skill is invoked',
     pattern: /'invoke'/,
     allowed: {
-      'runs/engine/attempt.ts': 'an attempt of a step',
+      'runs/engine/calls/attempt.ts': 'an attempt of a step',
       'chaos/workloads/delegation.ts': 'the simulator, whose skills are built-in functions',
       'actors/delegation/delegator-actor.ts': 'passes the call to the local pool',
       'actors/delegation/delegate-actor.ts':

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { itemsOf } from '../../runs/engine/step-items.ts';
+import { itemsOf } from '../../runs/engine/plans/step-items.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-plan-files-'));
 const secret = join(folder, 'node.key');

@@ -23,9 +23,9 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { defineActor } from '../../kernel/index.ts';
-import type { FailureRule } from '../../runs/engine/failure-rules.ts';
+import type { FailureRule } from '../../runs/engine/calls/failure-rules.ts';
+import { RunController } from '../../runs/engine/control/run-controller.ts';
 import { NodeRuns } from '../../runs/engine/node-runs.ts';
-import { RunController } from '../../runs/engine/run-controller.ts';
 import { outcomeOf } from '../../runs/history/load-run.ts';
 import { RunIndex } from '../../runs/history/run-index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';

@@ -16,7 +16,7 @@ import { peerKeyOf } from '../../features/federation/envelope.ts';
 import { PEER_KEY_FILE, PEERS_FILE } from '../../features/federation/peers-file.ts';
 import { loadHttpExtensions } from '../../features/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { ExecuteRequest } from '../../runs/engine/prepare-run.ts';
+import type { ExecuteRequest } from '../../runs/engine/start/prepare-run.ts';
 import type { RunEvent } from '../../runs/history/events.ts';
 import { keySeedOf } from '../../runtime/data-directory/node-key-file.ts';
 import { writeFileDurably } from '../../store/index.ts';

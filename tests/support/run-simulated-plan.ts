@@ -1,8 +1,8 @@
 /** Runs a plan with the real run actor on the delegation harness. */
 
 import type { CorrelationId, Json, Plan, RunId, TenantId } from '../../contracts/index.ts';
-import { runActor } from '../../runs/engine/run-actor.ts';
-import { RunScheduler } from '../../runs/engine/run-scheduler.ts';
+import { runActor } from '../../runs/engine/run/run-actor.ts';
+import { RunScheduler } from '../../runs/engine/scheduling/run-scheduler.ts';
 import { RunLog } from '../../runs/history/run-log.ts';
 import { Contents, memoryJournal } from '../../store/index.ts';
 import type { delegationHarness } from './delegation-harness.ts';

@@ -15,7 +15,7 @@ import {
   valueIn,
 } from '../../contracts/index.ts';
 import { ActorSystem } from '../../kernel/index.ts';
-import { duplicateRunId } from '../../runs/engine/run-request.ts';
+import { duplicateRunId } from '../../runs/engine/start/run-request.ts';
 import type { ExecuteRequest, RunSummary } from '../../runs/index.ts';
 import { SecretCipher } from '../../runtime/cluster-config/secret-cipher.ts';
 import { NodeTriggers, type TriggerRequest } from '../../runtime/triggers/node-triggers.ts';

@@ -10,7 +10,7 @@ export const DURABILITY_BUGS: readonly Mutant[] = [
   },
   {
     name: 'a new owner repeats the calls that were in flight',
-    file: 'runs/engine/run.ts',
+    file: 'runs/engine/run/run.ts',
     from: 'return this.#cutOff(call, interruptedExecution(call));',
     to: 'return this.#attempt(call);',
   },

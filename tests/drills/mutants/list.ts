@@ -134,7 +134,7 @@ const ACTORS: readonly Mutant[] = [
   },
   {
     name: 'a run finishes before its events are durable',
-    file: 'runs/engine/run.ts',
+    file: 'runs/engine/run/run.ts',
     from: 'void written.then((writeError) => this.#finish(end, writeError));',
     to: 'this.#finish(end, undefined);',
   },
@@ -146,13 +146,13 @@ const ACTORS: readonly Mutant[] = [
   },
   {
     name: 'an at-most-once call is retried',
-    file: 'runs/engine/retry-policy.ts',
+    file: 'runs/engine/calls/retry-policy.ts',
     from: '  if (isOnce(skill) && !isRepeatable) return null;\n',
     to: '',
   },
   {
     name: 'a call interrupted by a crash is re-executed regardless of its effects',
-    file: 'runs/engine/run.ts',
+    file: 'runs/engine/run/run.ts',
     from: 'return this.#cutOff(call, interruptedExecution(call));',
     to: 'return this.#attempt(call);',
   },

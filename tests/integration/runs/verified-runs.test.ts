@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { startNode } from '../../../entry/start.ts';
-import type { ExecuteRequest } from '../../../runs/engine/prepare-run.ts';
+import type { ExecuteRequest } from '../../../runs/engine/start/prepare-run.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { FULL } from '../../support/tiers.ts';

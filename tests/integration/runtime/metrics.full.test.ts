@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ThreadName } from '../../../contracts/index.ts';
 import { startNode } from '../../../entry/start.ts';
 import { defineActor } from '../../../kernel/index.ts';
-import type { ExecuteRequest } from '../../../runs/engine/prepare-run.ts';
+import type { ExecuteRequest } from '../../../runs/engine/start/prepare-run.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { until } from '../../support/until.ts';
 

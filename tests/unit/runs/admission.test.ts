@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { type NodeId, type RunId, skeinError } from '../../../contracts/index.ts';
-import { RunGate } from '../../../runs/engine/admission.ts';
+import { RunGate } from '../../../runs/engine/start/admission.ts';
 import { FULL } from '../../support/tiers.ts';
 
 const RUN = 'run-0000000000000000' as RunId;

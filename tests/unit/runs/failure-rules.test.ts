@@ -6,7 +6,7 @@ import {
   failureRules,
   readFailureRules,
   rulesInForce,
-} from '../../../runs/engine/failure-rules-file.ts';
+} from '../../../runs/engine/calls/failure-rules-file.ts';
 import { recordingLog } from '../../support/systems.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-rules-'));

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { LIMITS } from '../../../contracts/index.ts';
-import { FairPlaces } from '../../../runs/engine/fair-places.ts';
-import { PoolPressure } from '../../../runs/engine/pool-pressure.ts';
-import { RunScheduler } from '../../../runs/engine/run-scheduler.ts';
+import { FairPlaces } from '../../../runs/engine/scheduling/fair-places.ts';
+import { PoolPressure } from '../../../runs/engine/scheduling/pool-pressure.ts';
+import { RunScheduler } from '../../../runs/engine/scheduling/run-scheduler.ts';
 
 function setUp({ limit = 64, weights = {} } = {}) {
   const time = simulatedTime();

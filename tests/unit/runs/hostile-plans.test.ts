@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { LIMITS, skeinError } from '../../../contracts/index.ts';
-import { planChunks } from '../../../runs/engine/file-chunks.ts';
+import { planChunks } from '../../../runs/engine/plans/file-chunks.ts';
 import { checkPlan } from '../../../runs/plan/plan-file.ts';
 import { resolveReferences } from '../../../runs/plan/references.ts';
 

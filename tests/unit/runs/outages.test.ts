@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { failure, NO_HOST, outageBeforeEffect, success } from '../../../contracts/index.ts';
-import { requestFork } from '../../../runs/engine/idempotent-fork-retry.ts';
+import { requestFork } from '../../../runs/engine/control/idempotent-fork-retry.ts';
 import { simulatedEngine } from '../../support/simulated-engine.ts';
 
 const PLAN = { plan: 'p', budget: { attempts: 1 }, steps: [{ id: 'a', skill: 'work' }] };

@@ -8,7 +8,7 @@ import {
   planChunks,
   readChunk,
   wholeFile,
-} from '../../../runs/engine/file-chunks.ts';
+} from '../../../runs/engine/plans/file-chunks.ts';
 import { readPlan } from '../../../runs/plan/plan-file.ts';
 import { resolveReferences } from '../../../runs/plan/references.ts';
 

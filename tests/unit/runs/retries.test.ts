@@ -15,12 +15,12 @@ import {
   type FailureRule,
   FailureRulesSchema,
   ruleFor,
-} from '../../../runs/engine/failure-rules.ts';
+} from '../../../runs/engine/calls/failure-rules.ts';
 import {
   attributeToBudget,
   retryDelayMs,
   unknownIfOnce,
-} from '../../../runs/engine/retry-policy.ts';
+} from '../../../runs/engine/calls/retry-policy.ts';
 import { CALL_DEADLINE_PASSED } from '../../../sandbox/index.ts';
 import { root } from '../../support/skein-command.ts';
 

@@ -7,7 +7,7 @@ import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { LIMITS, type Plan, type RunId } from '../../../contracts/index.ts';
 import { DriftingClock } from '../../../host/index.ts';
 import { defineActor } from '../../../kernel/index.ts';
-import type { FailureRule } from '../../../runs/engine/failure-rules.ts';
+import type { FailureRule } from '../../../runs/engine/calls/failure-rules.ts';
 import type { RunEvent, RunStarted } from '../../../runs/history/events.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import { memoryJournal } from '../../../store/index.ts';

@@ -1,7 +1,7 @@
 /** Drives the scheduler with a model of a machine on virtual time. */
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
-import { RunScheduler } from '../../../runs/engine/run-scheduler.ts';
+import { RunScheduler } from '../../../runs/engine/scheduling/run-scheduler.ts';
 
 const STEPS = 4;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { waitOf } from '../../../runs/engine/plan-waits.ts';
+import { waitOf } from '../../../runs/engine/plans/plan-waits.ts';
 
 it.for([
   ['2026-01-05', Date.UTC(2026, 0, 5)],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { success } from '../../../contracts/index.ts';
-import { LongTools } from '../../../runs/engine/long-tools.ts';
+import { LongTools } from '../../../runs/engine/calls/long-tools.ts';
 
 it('keeps a run in place from when its ordinary tool call turns out slow until the call ends', async () => {
   const due = new Set<() => void>();

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { SkillPackage } from '../../../contracts/index.ts';
-import { waitOf } from '../../../runs/engine/plan-waits.ts';
+import { waitOf } from '../../../runs/engine/plans/plan-waits.ts';
 import signal from '../../../skills/built-in/signal/skill.json' with { type: 'json' };
 import sleep from '../../../skills/built-in/sleep/skill.json' with { type: 'json' };
 

@@ -3,7 +3,7 @@
 import { expect, it } from 'vitest';
 import type { Json, RunId } from '../../../contracts/index.ts';
 import { RunOwnership } from '../../../runs/cluster/run-ownership.ts';
-import { RunApprovals } from '../../../runs/engine/run-approvals.ts';
+import { RunApprovals } from '../../../runs/engine/control/run-approvals.ts';
 import { runStream } from '../../../runs/history/run-log.ts';
 import { approvalsOf } from '../../../runtime/policy/node-approvals.ts';
 import { approvalActor } from '../../../sandbox/index.ts';

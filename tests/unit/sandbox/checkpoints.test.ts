@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { needsCheckpoints } from '../../../actors/delegation/placement.ts';
 import { success } from '../../../contracts/index.ts';
-import { mayRecover } from '../../../runs/engine/checkpoints.ts';
+import { mayRecover } from '../../../runs/engine/calls/checkpoints.ts';
 import { Checkpoints } from '../../../sandbox/run/checkpoints.ts';
 import { EffectRecorder } from '../../../sandbox/run/effect-log.ts';
 
