@@ -371,7 +371,7 @@ export class RunningNode implements SkeinNode {
     const unknown = unknownOption('drain', DRAIN_OPTIONS, options);
     if (unknown) return Promise.resolve(unknown);
     const drained = this.#parts.admission.drain(options.timeoutMs);
-    this.#parts.runs.rest();
+    this.#parts.runs.drain();
     return drained;
   };
   readonly onDrain: SkeinNode['onDrain'] = (handOver) =>

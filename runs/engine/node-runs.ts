@@ -44,10 +44,10 @@ import { runActor } from './run/run-actor.ts';
 import {
   type RelatedDefinition,
   type RunDefinition,
-  type RunEnd,
   type RunParts,
   runStarted,
 } from './run/run-args.ts';
+import type { RunEnd } from './run/state-machine.ts';
 import { type RunHandle, RunHandles, type RunHandlesParts } from './run-handles.ts';
 import type { TenantBacklog } from './scheduling/fair-places.ts';
 import { type Incarnation, type ResumeParts, ResumeQueue } from './scheduling/resume-queue.ts';
@@ -94,10 +94,10 @@ export class NodeRuns {
   readonly #scheduler: RunScheduler;
   readonly #starts: RunStarts;
   #isClosing = false;
-  #isResting = false;
+  #isDraining = false;
   #actorsStarted = 0;
-  /** Runs that `rest` has suspended. */
-  readonly #rested: RunId[] = [];
+  /** Runs that `drain` has stopped. */
+  readonly #drained: RunId[] = [];
   readonly approvals: RunApprovals;
   readonly related: RelatedRuns;
   readonly quotas: TenantQuotas;
@@ -117,7 +117,7 @@ export class NodeRuns {
       timers: parts.system.timers,
       isOpen: () =>
         !this.#isClosing &&
-        !this.#isResting &&
+        !this.#isDraining &&
         !parts.fault?.() &&
         parts.placement?.mayResume() !== false,
       onQueued: parts.counter?.queued,
@@ -317,7 +317,7 @@ export class NodeRuns {
   /** Suspends the matching runs, and settles when their in-flight calls have finished and are recorded. */
   async suspend(matches: (runId: RunId) => boolean): Promise<void> {
     const active = [...this.handles.all()].filter(({ runId }) => matches(runId));
-    for (const { ref } of active) if (ref) this.#parts.system.tell(ref, 'leave', undefined);
+    for (const { ref } of active) if (ref) this.#parts.system.tell(ref, 'drain', 'handover');
     await Promise.all(active.map(({ done }) => done));
   }
 
@@ -353,24 +353,24 @@ export class NodeRuns {
     const { halted, system } = this.#parts;
     if (halted?.({ tenant })?.code !== 'TENANT_SUSPENDED') return this.#queue.release(tenant);
     for (const run of this.handles.all())
-      if (run.ref && run.tenant === tenant) system.tell(run.ref, 'leave', undefined);
+      if (run.ref && run.tenant === tenant) system.tell(run.ref, 'drain', 'handover');
   }
 
   /**
    * Starts no more calls. In-flight calls finish, and the runs then stay suspended until `wake` or
    * the node's next start.
    */
-  rest(): void {
-    this.#isResting = true;
+  drain(): void {
+    this.#isDraining = true;
     for (const run of this.handles.all())
-      if (run.ref) this.#parts.system.tell(run.ref, 'leave', undefined);
+      if (run.ref) this.#parts.system.tell(run.ref, 'drain', 'handover');
       else this.handles.interrupt(run, 'the node has suspended its runs');
   }
 
-  /** Resumes the runs that `rest` suspended. */
+  /** Resumes the runs that `drain` has stopped. */
   wake(): void {
-    this.#isResting = false;
-    this.resume(this.#rested.splice(0));
+    this.#isDraining = false;
+    this.resume(this.#drained.splice(0));
   }
 
   /**
@@ -378,7 +378,7 @@ export class NodeRuns {
    * on another node.
    */
   async close(timeoutMs: number): Promise<void> {
-    this.rest();
+    this.drain();
     await within(this.#parts.system.timers, timeoutMs, this.#idle());
     this.#isClosing = true;
     this.#queue.due.close();
@@ -398,12 +398,12 @@ export class NodeRuns {
     const { runId, tenant } = run;
     this.#queue.enqueue({ runId, tenant, isScheduled: isScheduled(definition) }, 'start');
     this.wakeBy(definition.startByMs ?? null);
-    if (this.#isResting) this.handles.interrupt(run, 'the node has suspended its runs');
+    if (this.#isDraining) this.handles.interrupt(run, 'the node has suspended its runs');
   }
 
   /** Returns whether this node will continue a run once an outage has ended. */
   #staysHere(runId: RunId): boolean {
-    return !this.#isResting && !this.isTemporary && this.#queue.isOwned(runId);
+    return !this.#isDraining && !this.isTemporary && this.#queue.isOwned(runId);
   }
 
   #logOf(runId: RunId, length: number): RunLog {
@@ -434,10 +434,10 @@ export class NodeRuns {
     const { runId, tenant } = run;
     gate.releaseRequest(runId);
     // The node began to stop while the history was loading, and would not wait for this run's calls.
-    if (past && this.#isResting) {
+    if (past && this.#isDraining) {
       lease.end();
       gate.leave(runId);
-      return this.#rest(run);
+      return this.#holdDrained(run);
     }
     lease.hold(estimateBytes(definition.input));
     const log = this.#logOf(runId, past?.length ?? 0);
@@ -497,24 +497,25 @@ export class NodeRuns {
     const asked = system.ask(ref, 'start', undefined, options);
     run.done = asked;
     const isHalted = halted?.({ tenant });
-    if (isHalted && isHalted.code !== 'HALTED') system.tell(ref, 'leave', undefined);
+    if (isHalted && isHalted.code !== 'HALTED') system.tell(ref, 'drain', 'handover');
     else if (isHalted) system.tell(ref, isOwnHalt(isHalted) ? 'interrupt' : 'halt', isHalted);
     const answer = await asked;
     run.ref = undefined;
     lease.end();
     gate.leave(runId);
     const end = answer.kind === 'answered' ? answer.value : undefined;
-    if (context) this.#parts.traces?.add(context.correlationId, end?.kind === 'over', runId);
-    const isQuiet = end?.kind === 'over' ? end.outcome.ok : end?.kind === 'parked';
+    if (context) this.#parts.traces?.add(context.correlationId, end?.kind === 'finished', runId);
+    const isQuiet =
+      end?.kind === 'finished' ? end.outcome.ok : end !== undefined && isResumable(end);
     if (!isQuiet) this.#parts.giveUpCalls?.(runId);
     if (!isQuiet) this.longTools.abandon((each) => each === runId);
-    if (end?.kind === 'over' && [...definition.skills.values()].some(({ peer }) => peer))
+    if (end?.kind === 'finished' && [...definition.skills.values()].some(({ peer }) => peer))
       void peers?.()?.withdraw(runId);
     if (answer.kind !== 'answered') this.handles.interrupt(run, answer.error.message);
     else if (!log.isBegun && hasMoved(answer.value)) this.handles.interrupt(run, MOVED);
-    else if (answer.value.kind === 'over') this.handles.finish(run, answer.value.outcome);
-    else if (answer.value.kind === 'parked') this.#park(run, answer.value, lease.bytes);
-    else if (answer.value.kind === 'undo') this.resume([runId]);
+    else if (answer.value.kind === 'finished') this.handles.finish(run, answer.value.outcome);
+    else if (isResumable(answer.value)) this.#onStopped(run, answer.value, lease.bytes);
+    else if (answer.value.kind === 'compensating') this.resume([runId]);
     else if (answer.value.error.code === 'ARGUMENT_INVALID')
       await this.#onWriteRefused(run, answer.value.error);
     else this.#onWriteFailed(run, answer.value.error);
@@ -543,34 +544,38 @@ export class NodeRuns {
   }
 
   /** Keeps a run suspended until `wake`. A waiting caller can follow it wherever it resumes. */
-  #rest(run: RunHandle): void {
-    this.#rested.push(run.runId);
+  #holdDrained(run: RunHandle): void {
+    this.#drained.push(run.runId);
     this.handles.interrupt(run, 'the node has suspended its runs');
   }
 
-  #park(run: RunHandle, { wakeAtMs, isPaused, isRested }: Parked, bytes: number): void {
+  #onStopped(run: RunHandle, end: Resumable, bytes: number): void {
     if (this.#isClosing) return this.handles.interrupt(run, 'the node stopped');
     const { runId, tenant } = run;
     const isNudged = this.#queue.takeNudge(runId);
-    const isHeld = isPaused && !this.#queue.isReleased(runId);
+    const isHeld = end.kind === 'paused' && !this.#queue.isReleased(runId);
     // Callers stay attached until the partition is released, and then follow the run to its next owner.
     if (!this.#queue.isOwned(runId))
       return this.#parts.placement?.isHeld(runId) ? undefined : this.handles.interrupt(run, MOVED);
-    if (this.#isResting) this.#rest(run);
+    if (this.#isDraining) this.#holdDrained(run);
     // A vote or a signal arrived while the run was suspending, or the request to suspend it no
     // longer applies.
-    else if (!isHeld && (isNudged || isRested))
+    else if (!isHeld && (isNudged || end.kind !== 'suspended'))
       this.#queue.enqueue({ runId, tenant, bytes }, 'wake');
     else {
       this.handles.dropIfUnused(run);
-      if (!isHeld) this.#queue.due.wakeBy(wakeAtMs);
+      if (end.kind === 'suspended') this.#queue.due.wakeBy(end.wakeAtMs);
     }
   }
 }
 
-type Parked = Extract<RunEnd, { readonly kind: 'parked' }>;
+type Resumable = Extract<RunEnd, { readonly kind: 'suspended' | 'paused' | 'drained' }>;
+
+/** Returns whether an incarnation has stopped in order, with all its events recorded and more to do. */
+const isResumable = (end: RunEnd): end is Resumable =>
+  end.kind === 'suspended' || end.kind === 'paused' || end.kind === 'drained';
 
 const hasMoved = (end: RunEnd): boolean =>
-  end.kind === 'over' &&
+  end.kind === 'finished' &&
   !end.outcome.ok &&
   ['PARTITION_MOVED', 'RUN_INTERRUPTED'].includes(end.outcome.error.code);

@@ -133,7 +133,7 @@ export class RunAdmission {
     for (;;) {
       const watermarkMs = await this.#watermark(gate, acceptedAtMs);
       const waitedMs = run.nowMs - sinceMs;
-      const hasNews = run.isResting || run.record.atMs !== atMs;
+      const hasNews = run.isDraining || run.record.atMs !== atMs;
       if (watermarkMs >= neededMs || waitedMs >= EARLY_WAIT_MS || hasNews) return watermarkMs;
       const delayMs = Math.min(EARLY_CHECK_MS_MAX, Math.max(EARLY_CHECK_MS_MIN, waitedMs));
       await sleep(run.system.timers, delayMs);

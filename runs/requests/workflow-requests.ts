@@ -115,7 +115,7 @@ async function deliverPatiently(
     const sent = await run.args.workflows.deliveries().deliver(delivery);
     if (sent.ok) return sent;
     const retryable = isDelay(sent.error);
-    if (!retryable || run.isResting || clock.monotonicMs() >= untilMs)
+    if (!retryable || run.isDraining || clock.monotonicMs() >= untilMs)
       return { ok: false, error: { ...sent.error, retryable } };
     await sleep(timers, delayMs);
   }

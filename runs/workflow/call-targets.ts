@@ -482,7 +482,7 @@ export class CallTargets {
       progress: progress && JSON.parse(progress.json),
       sink: {
         addItems: ({ from, items }) => this.#run.stream.add(place, from, items),
-        setProgress: (value) => this.#run.notes.setProgress(place, value),
+        setProgress: (value) => this.#run.calls.setProgress(place, value),
       },
       trace: traceOfAttempt(trace, { step: step.id, call }, attempt),
       callerTrace,

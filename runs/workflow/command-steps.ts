@@ -296,7 +296,7 @@ export class CommandSteps {
     for (let due = this.#nextTimer; due && due.untilMs <= run.nowMs; due = this.#nextTimer)
       this.#expire(due.step);
     for (const step of this.#queued) {
-      if (run.isResting || this.#inFlight.size >= LIMITS.workflowCallsInFlight) return;
+      if (run.isDraining || this.#inFlight.size >= LIMITS.workflowCallsInFlight) return;
       if (!this.#order.admit(step.live.step.id, step.command)) continue;
       this.#queued.delete(step);
       if (step.via !== 'workflow') this.#inFlight.add(step);
@@ -365,13 +365,13 @@ export class CommandSteps {
   }
 
   #call(live: LiveStep, target: Result<CallTarget>): void {
-    if (target.ok) return this.#run.startCall(live, 0, target.value);
+    if (target.ok) return this.#run.calls.start(live, 0, target.value);
     const { error } = target;
     const lacking = LACKS_OF_NODE[error.code];
     if (!lacking) this.complete(live, target);
     else if (live.cancellation) this.complete(live, this.#cancelledWithoutTool(live, error));
     // An operator may have paused the run during the lookup, and that pause must stand.
-    else if (!this.#run.isResting) this.#pause(lacking, error);
+    else if (!this.#run.isDraining) this.#pause(lacking, error);
   }
 
   /** The caller of an embedded node may only be awaiting the outcome, so the log says why none comes. */

@@ -156,7 +156,7 @@ export class WorkflowControl {
       if (state === 'succeeded' || state === 'failed')
         return failure('RUN_CONFLICT', { runId, state, wish: 'upgrade' });
       let upgraded: Upgraded = { code: '', isChanged: false };
-      const appended = await runs.events.appendAtRest(runId, async () => {
+      const appended = await runs.events.appendWhenDrained(runId, async () => {
         const run = await this.#load(runId, 'upgrade');
         if (!run.ok) return run;
         const moved = await this.#withCurrentCode(run.value, requester);

@@ -54,8 +54,8 @@ const BYTES_PER_INPUT = 4_096;
 /** How often an activation is tried in one incarnation of the run. */
 const ACTIVATION_TRIES = 6;
 const ACTIVATION_RETRY_MS = 100;
-/** A run that leaves its node waits this long for its code. The other runs of its partition wait with it. */
-const LEAVE_MS = 1_000;
+/** A run that is handed over waits this long for its code. The other runs of its partition wait with it. */
+const HANDOVER_MS = 1_000;
 
 export class WorkflowDriver implements RunDriver {
   readonly #run: RunContext;
@@ -133,10 +133,12 @@ export class WorkflowDriver implements RunDriver {
     return this.#steps.nextTimerMs;
   }
 
-  get keepsAwake(): boolean {
-    const { nowMs, system } = this.#run;
-    const isTimerNear = (this.#steps.nextTimerMs ?? Infinity) - nowMs < SUSPEND_MIN_MS;
-    return isTimerNear || system.clock.monotonicMs() < this.#lingersUntilMs;
+  get awaitsTimer(): boolean {
+    return (this.#steps.nextTimerMs ?? Infinity) - this.#run.nowMs < SUSPEND_MIN_MS;
+  }
+
+  get isCostlyToReplay(): boolean {
+    return this.#run.system.clock.monotonicMs() < this.#lingersUntilMs;
   }
 
   begin(): void {
@@ -150,8 +152,8 @@ export class WorkflowDriver implements RunDriver {
   advance(): void {
     const run = this.#run;
     if (!this.#isBusy) this.#rewind();
-    if (run.isLeaving && this.#abandon) run.system.timers.after(LEAVE_MS, this.#abandon);
-    if (run.isResting || !this.#passFlowControl()) return;
+    if (run.isHandingOver && this.#abandon) run.system.timers.after(HANDOVER_MS, this.#abandon);
+    if (run.isDraining || !this.#passFlowControl()) return;
     if (this.#history.continued) return this.#isBusy ? undefined : this.#continue();
     // Inherited steps resume once the code has seen its inputs, because it may cancel them.
     if (this.#isBusy && this.#inherited.length > 0) return;
@@ -163,7 +165,7 @@ export class WorkflowDriver implements RunDriver {
     this.#steps.advance();
     // A call that has just failed may stop the run too.
     this.#sealed?.cancelIfStopped();
-    if (run.isResting) return;
+    if (run.isDraining) return;
     if (!this.#isBusy) this.#signalAdmission();
     if (run.record.admission.stage === 'started') void this.#admission?.confirmStart();
     if (!this.#isBusy && this.#hasWork) this.#activate();
@@ -367,7 +369,7 @@ export class WorkflowDriver implements RunDriver {
     for (let tries = 1; ; tries++) {
       const progress = await activate();
       const isFinal = progress.ok || !progress.error.retryable || progress.error.code === 'HALTED';
-      if (isFinal || tries === ACTIVATION_TRIES || this.#run.isResting) return progress;
+      if (isFinal || tries === ACTIVATION_TRIES || this.#run.isDraining) return progress;
       await sleep(this.#run.system.timers, ACTIVATION_RETRY_MS * 2 ** tries);
     }
   }
@@ -378,7 +380,7 @@ export class WorkflowDriver implements RunDriver {
     const needsOperator = error.code === 'WORKFLOW_DIVERGED' || error.retryable;
     if (isOwnHalt(error) || (isOutage(error) && !isInstanceLost(error))) run.interrupt(error);
     else if (!needsOperator || error.code === 'HALTED') run.end({ error });
-    else if (!run.isResting) run.pause('an error', { spent: error });
+    else if (!run.isDraining) run.pause('an error', { spent: error });
   }
 
   #apply({ commands, logs, items, status }: Progress): void {

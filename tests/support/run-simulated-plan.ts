@@ -52,6 +52,6 @@ export async function runSimulatedPlan(
     related: { ended: () => undefined },
   });
   const answer = await system.ask(run, 'start', undefined, { timeoutMs: 600_000 });
-  if (answer.kind !== 'answered' || answer.value.kind !== 'over') throw new Error(answer.kind);
+  if (answer.kind !== 'answered' || answer.value.kind !== 'finished') throw new Error(answer.kind);
   return answer.value.outcome;
 }

@@ -4,8 +4,8 @@ import { delayedStartOf, rateOfStart } from '../../flow/delayed-starts.ts';
 import { holdMsOf } from '../../limits/breaker.ts';
 import type { CallLimiter, Permit, PermitRecord } from '../../limits/call-limiter.ts';
 import { callIdOf, type Dependency, type LimitedCall } from '../../limits/dependency.ts';
-import type { RunEnd } from '../run/run-args.ts';
 import type { RunContext } from '../run/run-context.ts';
+import type { RunEnd } from '../run/state-machine.ts';
 import type { LiveCall } from './live-step.ts';
 
 /** A call of a tool, with the tool as it is declared now. */
@@ -95,7 +95,7 @@ export class CallPermits {
   /** Ends this incarnation. */
   release(end: RunEnd['kind']): void {
     const { runId } = this.#run.args;
-    if (end === 'parked' && !this.#run.isResting) this.#limiter.suspend(runId);
+    if (end === 'suspended') this.#limiter.suspend(runId);
     else this.#limiter.withdrawRun(runId);
   }
 

@@ -77,6 +77,6 @@ export class Backoffs {
     const isCutOff = error && (isLost(error) || (isOutage(error) && !isOutageBeforeEffect(error)));
     const isInDoubt = isCutOff || (call.isTool && lost > 0);
     if (!live.cancellation || (isInDoubt && !isLong(step))) this.#attempt(call);
-    else this.#run.completeCall(live, index, { ok: false, error: live.cancellation });
+    else this.#run.calls.complete(live, index, { ok: false, error: live.cancellation });
   }
 }

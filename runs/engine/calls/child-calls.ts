@@ -61,7 +61,7 @@ export class ChildCalls {
     const wanted = { attempts: 1, cpuMs: 1 };
     const go = (granted: Result<unknown>): void => {
       if (granted.ok) this.starts.add(call);
-      else run.cannotStart(call, granted.error);
+      else run.calls.cannotStart(call, granted.error);
       run.budget.settle(name);
     };
     run.budget.reserve({ call: name, wanted, go });
@@ -119,10 +119,10 @@ export class ChildCalls {
       const { error } = ended;
       const place = { step: step.id, call: index, attempt: 1, skill, thread: '' };
       run.emit({ type: 'attempt.failed', ...place, usage, error, retryInMs: null, isChild: true });
-      return run.completeCall(live, index, { ok: false, error });
+      return run.calls.complete(live, index, { ok: false, error });
     }
     const value = ended.value as Json;
     run.emit({ ...suppliedOutput({ step, call: index, skill }, 1, run.log.store(value)), usage });
-    run.completeCall(live, index, success(value));
+    run.calls.complete(live, index, success(value));
   }
 }

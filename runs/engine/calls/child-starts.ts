@@ -76,7 +76,7 @@ export class ChildStarts {
     const { related, tenant } = this.#run.args;
     for (const waiting of [this.#recorded, this.#unrecorded])
       for (const call of waiting) {
-        if (this.#run.isResting || this.#retryAtMs !== undefined) return;
+        if (this.#run.isDraining || this.#retryAtMs !== undefined) return;
         if (this.#creating >= CREATED_AT_ONCE) return;
         // Under a quota, children start strictly in order.
         if (this.#creating > 0 && related.hasQuota(tenant)) return;
@@ -95,7 +95,7 @@ export class ChildStarts {
     const recorded = this.#idOf(call);
     const error = call.live.cancellation ?? run.whyStopped();
     if (!error) return this.#create(call, recorded);
-    const drop = (): void => run.completeCall(call.live, call.call, { ok: false, error });
+    const drop = (): void => run.calls.complete(call.live, call.call, { ok: false, error });
     if (!recorded) return drop();
     run.after(run.args.related.exists(recorded), (exists) => {
       if (!exists.ok) run.interrupt(exists.error);
@@ -119,7 +119,7 @@ export class ChildStarts {
       labels: labelsForChild(run.record.labels ?? {}, call.child?.inheritLabels),
       step,
     });
-    if (!definition.ok) return run.completeCall(call.live, call.call, definition);
+    if (!definition.ok) return run.calls.complete(call.live, call.call, definition);
     const detached = isDetached ? { isDetached } : {};
     const wait = { kind: 'child', run: runId, untilMs: null, ...detached } as const;
     if (!recorded) run.emit({ type: 'step.paused', step: call.step.id, call: call.call, wait });

@@ -29,8 +29,8 @@ import type { DeliveryEnd, ToolDelivery } from '../../tools/deliveries.ts';
 import type { Slot } from '../../tools/replica-slots.ts';
 import { refuseConnectedTool } from '../../workflow/uploaded-tools.ts';
 import { warn } from '../../workflow/warnings.ts';
-import type { RunEnd } from '../run/run-args.ts';
 import type { RunContext } from '../run/run-context.ts';
+import type { RunEnd } from '../run/state-machine.ts';
 import { placeOf } from './attempt.ts';
 import type { CallPermits } from './call-permits.ts';
 import type { CallWaits } from './call-waits.ts';
@@ -92,7 +92,7 @@ export class ConnectedCalls {
     const again = (): void => this.dispatch(call);
     const onChange = this.#waits.notifier(call, again);
     const error = this.#whyUnwanted(call);
-    const mayStart = !error && !run.isResting;
+    const mayStart = !error && !run.isDraining;
     const dependency = mayStart ? slots.dependencyOf(wanted) : undefined;
     const request = dependency && { call, dependency, keepsPermit: this.#tools.awaitsSlot(place) };
     const limit = request && this.#permits.check(request, onChange);
@@ -109,7 +109,7 @@ export class ConnectedCalls {
     this.#wait(call, limit ?? slots.whyNoSlot(wanted), again);
     if (!error) return;
     this.#waits.end(call);
-    run.completeCall(call.live, call.call, { ok: false, error });
+    run.calls.complete(call.live, call.call, { ok: false, error });
   }
 
   /** Follows a delivery of an earlier incarnation. */
@@ -125,18 +125,18 @@ export class ConnectedCalls {
     this.#follow(call, delivery, isStale ? 'stale' : 'inherited');
   }
 
-  /** Ends this incarnation. Its tools are cancelled only if the run is over. */
+  /** Ends this incarnation. Its tools are cancelled only if the run has finished. */
   release(end: RunEnd['kind']): void {
     const { queue, deliveries } = this.#tools;
     const { runId } = this.#run.args;
     this.#end = end;
-    if (end === 'parked' && !this.#run.isResting) queue.suspend(runId);
+    if (end === 'suspended') queue.suspend(runId);
     else queue.withdraw(runId);
     for (const [delivery, { slot, permit }] of this.#open) {
       slot.release();
       permit?.start();
-      permit?.release(end === 'over' ? TOOL_PROTOCOL.stopMs : HANDOVER_MS);
-      if (end === 'over') deliveries.acknowledge(delivery);
+      permit?.release(end === 'finished' ? TOOL_PROTOCOL.stopMs : HANDOVER_MS);
+      if (end === 'finished') deliveries.acknowledge(delivery);
     }
   }
 
@@ -190,12 +190,12 @@ export class ConnectedCalls {
       // The permit of a call that was sent has been released already.
       this.#open.get(delivery)?.permit?.release();
       this.#open.delete(delivery);
-      if (answer === 'detached') return run.rest();
+      if (answer === 'detached') return run.drain('restart');
       if (answer === 'unsent') this.#permits.reopen(call);
       if (answer === 'unsent') this.dispatch(call);
-      else run.onAttemptDone(call, answer);
+      else run.calls.onAttemptDone(call, answer);
       void run.durable().then((error) => {
-        if (error || this.#end === 'cut') return;
+        if (error || this.#end === 'interrupted') return;
         if (isLong(call.step)) this.#tools.deliveries.revoke(delivery);
         else this.#tools.deliveries.acknowledge(delivery);
       });
@@ -220,10 +220,10 @@ export class ConnectedCalls {
     // Only the repeat of a lost attempt can tell whether that took effect, so no cancellation stops it.
     const settlesDoubt =
       age === 'new' && (call.live.cancellation !== undefined || losses > 0) && !isLong(call.step);
-    const refused = await run.beforeEffect(call);
+    const refused = await run.calls.beforeEffect(call);
     if (refused) return refused;
     const long = isLong(call.step)
-      ? { restarting: run.restarting, cancelledMs: CANCELLED_MS }
+      ? { restarting: run.calls.detached, cancelledMs: CANCELLED_MS }
       : undefined;
     const drain = long && { drainMs: drainMsOf(!isOnce(call.skill)) };
     const permit = this.#open.get(delivery)?.permit;
@@ -240,7 +240,7 @@ export class ConnectedCalls {
         long,
         cancellation: local.abort.signal,
         isDetached: () => this.#end !== undefined,
-        isMoving: () => run.isResting && !run.record.paused,
+        isMoving: () => run.isDraining && !run.record.paused,
         onStart: permit?.awaitsStart ? permit.start : undefined,
         losses,
       });

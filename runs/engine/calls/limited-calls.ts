@@ -35,12 +35,12 @@ export class LimitedCalls {
     const hasWaited = state === 'waiting';
     const isUnwanted = !isInDoubtAfterCancel(call, { error, lost }, call.skill.manifest.effects);
     const cancellation = (reason || hasWaited) && isUnwanted && call.live.cancellation;
-    if (reason || cancellation || (hasWaited && run.isResting)) {
+    if (reason || cancellation || (hasWaited && run.isDraining)) {
       this.#waits.forTool(call, reason ?? 'checking', null, again);
       if (!cancellation) return;
       this.#waits.end(call);
       this.#permits.withdraw(call);
-      return run.completeCall(call.live, call.call, { ok: false, error: cancellation });
+      return run.calls.complete(call.live, call.call, { ok: false, error: cancellation });
     }
     this.#waits.end(call);
     if (hasWaited) run.emit({ type: 'attempt.recovered', ...placeOf(call) });
@@ -78,7 +78,7 @@ export class LimitedCalls {
     this.#waits.end(call);
     if (stopped) {
       this.#limiter.withdraw(wait.call);
-      run.completeCall(call.live, call.call, { ok: false, error: stopped });
+      run.calls.complete(call.live, call.call, { ok: false, error: stopped });
     } else resume();
     return true;
   }

@@ -154,7 +154,7 @@ export class LongTools {
   async follow(
     attempt: Attempt,
     call: LocalCall,
-    run: { readonly restarting: AbortSignal; readonly isLeaving: boolean },
+    run: { readonly isHandingOver: boolean; readonly calls: { readonly detached: AbortSignal } },
     execute: Execute,
   ): Promise<Result<Json>> {
     const key = keyOf(attempt);
@@ -162,8 +162,8 @@ export class LongTools {
       key,
       () => new LongCall(attempt, call, this.#timers, execute),
     );
-    if (run.isLeaving) long.drain();
-    const result = await long.follow(call, run.restarting);
+    if (run.isHandingOver) long.drain();
+    const result = await long.follow(call, run.calls.detached);
     if (result === DETACHED) return result;
     this.#calls.delete(key);
     long.end();

@@ -68,13 +68,13 @@ export class Forwarding {
       again: forwarded?.isOver ?? false,
     };
     const ask = async (): Promise<Result<ForwardReply> | SkeinError> =>
-      (await run.beforeEffect(call)) ??
+      (await run.calls.beforeEffect(call)) ??
       (await peers?.()?.forward(forward, this.#stopped.signal)) ??
       unknownPeer(forward.peer);
     run.after(ask(), (reply) => {
       // The next incarnation of the run repeats this poll.
       if (this.#stopped.signal.aborted) return;
-      if (!('ok' in reply)) run.onAttemptDone(call, reply);
+      if (!('ok' in reply)) run.calls.onAttemptDone(call, reply);
       else if (!reply.ok) this.#fail(call, reply.error);
       else if (reply.value.kind === 'news') this.#onProgress(call, forward, reply.value);
       else this.#onUnreachable(call, reply.value);
@@ -106,7 +106,14 @@ export class Forwarding {
     const made = result.ok ? { outputHash: hashOf(result.value), peer: signed } : {};
     const { seed, startWallMs } = invocationOf(call);
     const tape = { seed, startWallMs, effects: [] };
-    run.onAttemptDone(call, { result, usage, tape, limitTouched: false, thread: '', ...made });
+    run.calls.onAttemptDone(call, {
+      result,
+      usage,
+      tape,
+      limitTouched: false,
+      thread: '',
+      ...made,
+    });
   }
 
   #onUnreachable(
@@ -129,7 +136,7 @@ export class Forwarding {
     // is about to resume.
     const inMs = Math.max(POLL_MS_MIN, usualMs / 10, Math.min(usualMs, mostMs));
     const times = { sinceMs, untilMs: Math.ceil(nowMs + inMs) };
-    this.#run.waitFor(call, { kind: 'peer', peer: call.skill.peer ?? '', ...why, ...times }, true);
+    this.#run.calls.waitFor(call, { kind: 'peer', peer: call.skill.peer ?? '', ...why, ...times });
   }
 
   #waitOf({ step, call }: LiveCall) {
@@ -138,6 +145,6 @@ export class Forwarding {
   }
 
   #fail(call: LiveCall, error: SkeinError): void {
-    this.#run.onAttemptDone(call, failedWith(error, invocationOf(call)));
+    this.#run.calls.onAttemptDone(call, failedWith(error, invocationOf(call)));
   }
 }

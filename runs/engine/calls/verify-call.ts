@@ -45,7 +45,7 @@ export function verifyCall(run: RunContext, call: LiveCall, execution: Execution
   const { verifier } = run.args;
   const name = `${nameOf(call, call.attempt)}/verify`;
   const go = (granted: Result<Granted>): void => {
-    if (!granted.ok) return run.cannotStart(call, granted.error);
+    if (!granted.ok) return run.calls.cannotStart(call, granted.error);
     const parts = { verifier, system: run.system, cpuMs: granted.value.cpuMs ?? 0 };
     run.after(verdictOn(call, execution, parts), (verdict) => {
       verified(run, call, verdict, () => verifyCall(run, call, execution));
@@ -65,12 +65,12 @@ export function resumeVerification(run: RunContext, call: LiveCall, repeat: () =
   const { step, live, call: index } = call;
   run.after(pastExecution(run.recordOf(step.id, index), run.log), (past) => {
     if (!past.ok && isOutage(past.error)) return run.interrupt(past.error);
-    if (!past.ok) return run.completeCall(live, index, past);
+    if (!past.ok) return run.calls.complete(live, index, past);
     if (past.value) return verifyCall(run, call, past.value);
     if (!isOnce(call.skill)) return repeat();
     const reason =
       'the call succeeded, but it read a secret, so its effect log was not stored; `skein runs retry --output` accepts an output without verification';
-    run.completeCall(live, index, failure('VERIFICATION_UNAVAILABLE', { step: step.id, reason }));
+    run.calls.complete(live, index, failure('VERIFICATION_UNAVAILABLE', { step: step.id, reason }));
   });
 }
 
@@ -81,12 +81,12 @@ function verified(
   again: () => void,
 ): void {
   const { step, skill, live, call: index } = call;
-  if (!verdict.ok) return run.completeCall(live, index, verdict);
+  if (!verdict.ok) return run.calls.complete(live, index, verdict);
   const { result, agreeing, executions, usage } = verdict.value;
   const isDelayed =
     !live.cancellation && executions.some(({ outcome }) => NOT_EXECUTED.has(outcome));
   if (isDelayed && !result.ok && result.error.code === 'VERIFICATION_UNAVAILABLE')
-    return run.after(sleep(run.system.timers, RETRY_MS), () => run.isResting || again());
+    return run.after(sleep(run.system.timers, RETRY_MS), () => run.isDraining || again());
   const { replicas = 0 } = step.verify ?? {};
   const output = result.ok ? { output: run.log.store(result.value) } : {};
   run.emit({
@@ -100,7 +100,7 @@ function verified(
     usage,
     ...output,
   });
-  run.completeCall(live, index, result);
+  run.calls.complete(live, index, result);
 }
 
 /** Asks the verifier for a verdict. `cpuMs` covers all re-executions. Fails with VERIFICATION_UNAVAILABLE. */

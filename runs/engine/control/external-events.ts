@@ -99,14 +99,14 @@ export class ExternalEvents {
   }
 
   /**
-   * Suspends a run once its in-flight calls have finished, and appends the event that `decide` derives
+   * Drains a run, so that its in-flight calls finish, and appends the event that `decide` derives
    * from its history meanwhile. The caller resumes the run.
    */
-  appendAtRest(runId: RunId, decide: () => Promise<Result<RunEvent>>): Promise<Result<void>> {
+  appendWhenDrained(runId: RunId, decide: () => Promise<Result<RunEvent>>): Promise<Result<void>> {
     const { locks, handles, system } = this.#parts;
     return locks.take(runId, async () => {
       const { ref, done } = handles.get(runId) ?? {};
-      if (ref) system.tell(ref, 'rest', undefined);
+      if (ref) system.tell(ref, 'drain', 'restart');
       await done;
       const event = await decide();
       return event.ok ? this.#append(runId, event.value) : event;

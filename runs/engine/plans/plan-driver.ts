@@ -18,7 +18,8 @@ import { heapBytesOf } from '../scheduling/run-memory.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items.ts';
 
 export class PlanDriver implements RunDriver {
-  readonly keepsAwake = false;
+  readonly awaitsTimer = false;
+  readonly isCostlyToReplay = false;
   readonly isComputing = false;
   readonly #run: RunContext;
   readonly #outputs: Record<string, Json> = {};
@@ -131,7 +132,7 @@ export class PlanDriver implements RunDriver {
     if (!target.ok) return this.completeCall(live, index, target);
     const { input, skill: wanted } = target.value;
     const skill = this.#run.args.skills.get(wanted) as SkillPackage;
-    this.#run.startCall(live, index, { skill, input, wanted });
+    this.#run.calls.start(live, index, { skill, input, wanted });
   }
 
   completeCall(live: LiveStep, index: number, result: Result<Json>): void {

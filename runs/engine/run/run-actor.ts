@@ -14,11 +14,11 @@ import type { RunEvent } from '../../history/events.ts';
 import { encodedOutput } from '../../workflow/call-results.ts';
 import { refusalOfAnswer } from '../../workflow/callbacks.ts';
 import { checkpointEvent } from '../calls/checkpoints.ts';
-import type { LiveCall } from '../calls/live-step.ts';
 import type { Signal } from '../control/signals.ts';
 import { continuingError } from '../start/run-request.ts';
 import { Run } from './run.ts';
 import type { RunArgs } from './run-args.ts';
+import type { DrainCause } from './state-machine.ts';
 
 /** Records an event of an attempt, unless that was abandoned although it is still executing somewhere. */
 function recordFor(
@@ -41,15 +41,15 @@ export const runActor = defineActor({
   receive: {
     start: (run, _none: void, ctx) => ctx.replyLater(run.begin()),
     /** Asynchronous work that the run started has finished. */
-    settled: (run, next: () => void) => run.turn(next),
+    settled: (run, next: () => void) => run.settle(next),
     /** A timer that its owner accounts for has fired. */
-    due: (run, next: () => void) => run.turn(next, false),
+    due: (run, next: () => void) => run.turn(next),
     /** A child run has finished. */
-    childEnded: (run, child: RunId) => run.turn(() => run.children.onEnded(child), false),
+    childEnded: (run, child: RunId) => run.turn(() => run.calls.children.onEnded(child)),
     /** A call reserves budget before it sends a request or calls a model. */
     spend: (run, asked: { readonly call: string; readonly wanted: Cost }, ctx) => {
       const { promise, resolve: go } = Promise.withResolvers<Result<Granted>>();
-      run.turn(() => run.budget.reserve({ ...asked, go }), false);
+      run.turn(() => run.budget.reserve({ ...asked, go }));
       return ctx.replyLater(promise);
     },
     /**
@@ -63,7 +63,7 @@ export const runActor = defineActor({
       ctx.replyLater(recordFor(run, checkpoint, () => checkpointEvent(checkpoint, run.log))),
     /** A skill or a model adds to the run's stream. */
     output: (run, { output, ...attempt }: OfAttempt & { readonly output: CallOutput }) => {
-      if ('restart' in output) run.turn(() => run.stream.restart(attempt, output.restart), false);
+      if ('restart' in output) run.turn(() => run.stream.restart(attempt, output.restart));
       else if ('text' in output) void run.stream.addText(attempt, output.text, output.at);
       else
         void run.stream.add(
@@ -77,12 +77,12 @@ export const runActor = defineActor({
       run.receive(attempt, part),
     /** A call releases the unused part of a reservation. */
     giveBack: (run, spent: { readonly call: string; readonly taken: Cost; readonly used: Cost }) =>
-      run.turn(() => run.budget.release(spent.call, spent.taken, spent.used), false),
+      run.turn(() => run.budget.release(spent.call, spent.taken, spent.used)),
     lookAgain: (run) =>
       run.turn(() => {
-        run.checkWaits();
-        run.children.starts.retry();
-      }, false),
+        run.calls.timedWaits.check();
+        run.calls.children.starts.retry();
+      }),
     /** Delivers a signal. Replies when it is recorded. */
     signal: (run, signal: Signal, ctx) => ctx.replyLater(run.signal(signal)),
     /** Records an event that comes from outside the run. Replies when it is recorded. */
@@ -96,25 +96,21 @@ export const runActor = defineActor({
         run.commit(() => {
           if (event.type === 'run.paused') return run.pause(event.by);
           run.emit(event);
-          if (event.type === 'run.signalled') run.checkWaits();
+          if (event.type === 'run.signalled') run.calls.timedWaits.check();
         }),
       );
     },
     /** Cancels the run, and replies when that is recorded. */
     cancel: (run, error: SkeinError, ctx) => ctx.replyLater(run.cancel(error)),
-    /** Checks whether a call has been approved. */
-    look: (run, call: LiveCall) => run.turn(() => run.checkApproval(call), false),
     /**
      * Ends the run at once and discards the results of in-flight calls. Sent by the kill switch and
      * on cancellation.
      */
-    halt: (run, error: SkeinError) => run.turn(() => run.end({ error }), false),
+    halt: (run, error: SkeinError) => run.turn(() => run.end({ error })),
     /** Interrupts the run because its node has halted itself. */
     interrupt: (run, error: SkeinError) => run.interrupt(error),
-    /** Starts no more calls, records the results of in-flight calls, and then suspends the run. */
-    rest: (run) => run.turn(() => run.restart(), false),
-    /** Like `rest`, for a run that will not continue in this process. */
-    leave: (run) => run.turn(() => run.leave(), false),
+    /** Starts no more calls, records the results of in-flight calls, and then stops the incarnation. */
+    drain: (run, cause: DrainCause) => run.turn(() => run.drain(cause)),
   },
   signals: {
     /** The caller is notified at once, and the run resumes from its event history. */

@@ -1,4 +1,4 @@
-/** The arguments and the result of a run actor. */
+/** The arguments of a run actor. */
 
 import type {
   ContractTerms,
@@ -204,26 +204,6 @@ export interface RunArgs extends RunDefinition, RunParts {
 
 /** The outputs of completed calls, by step and call index. */
 export type PastValues = ReadonlyMap<string, ReadonlyMap<number, Json>>;
-
-/** Why a run actor ended. The run itself may continue without it. */
-export type RunEnd =
-  | { readonly kind: 'over'; readonly outcome: StructuredOutcome }
-  /** The run has failed and must be compensated. */
-  | { readonly kind: 'undo' }
-  /**
-   * The run's events could not be written. Whatever is missing from its history counts as not done,
-   * or as unknown.
-   */
-  | { readonly kind: 'cut'; readonly error: SkeinError }
-  /** The run is suspended, because it is only waiting. */
-  | {
-      readonly kind: 'parked';
-      readonly wakeAtMs: number | null;
-      /** An operator has paused the run. */
-      readonly isPaused: boolean;
-      /** The node asked the run to start no more calls. */
-      readonly isRested: boolean;
-    };
 
 /** Returns the first event of a new run. */
 export function runStarted(

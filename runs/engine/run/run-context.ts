@@ -1,13 +1,14 @@
 /** The part of a running `Run` that its helpers (driver, forwarding, children, verification) may use. */
 
 import type { Execution, OfAttempt } from '../../../actors/index.ts';
-import type {
-  Json,
-  ResponsePart,
-  Result,
-  RunId,
-  SkeinError,
-  ToolProgress,
+import {
+  type Json,
+  type ResponsePart,
+  type Result,
+  type RunId,
+  type SkeinError,
+  skeinError,
+  type ToolProgress,
 } from '../../../contracts/index.ts';
 import type { ActorSystem } from '../../../kernel/index.ts';
 import type { Demand } from '../../../sandbox/index.ts';
@@ -18,6 +19,7 @@ import type { CallTarget, LiveCall, LiveStep } from '../calls/live-step.ts';
 import type { Wait } from '../plans/plan-waits.ts';
 import type { RunArgs } from './run-args.ts';
 import type { RunBudget } from './run-budget.ts';
+import type { DrainCause } from './state-machine.ts';
 
 /** The write side of a run's stream. It may be used outside a turn. */
 export interface RunStream {
@@ -32,58 +34,73 @@ export interface RunStream {
   refusalOf(bytes: number): SkeinError | undefined;
 }
 
-/** Apart from `durable` and `beforeEffect`, these methods must be called inside an actor turn of the run. */
+/** The answer to an operation of a run that has stopped since. */
+export const RUN_STOPPED = skeinError('RUN_CANCELLED', { reason: 'the run has finished' });
+
+/** The calls of a run. Apart from `beforeEffect` and `setProgress`, these methods must be called inside a turn. */
+export interface CallControl {
+  /** Aborts when the next incarnation is wanted. This one then stops following its long calls. */
+  readonly detached: AbortSignal;
+  /** Starts a call, or resumes it from its recorded state. */
+  start(live: LiveStep, index: number, target: CallTarget): void;
+  /** Fails a call that cannot start, or pauses the run if its budget is exhausted and the plan asks for that. */
+  cannotStart(call: LiveCall, error: SkeinError): void;
+  /** Waits until the call's start is durable. Returns an error if the call must not be made. */
+  beforeEffect(call: LiveCall): Promise<SkeinError | undefined>;
+  setProgress(attempt: OfAttempt, progress: ToolProgress): void;
+  /** Records that a call waits for a time, a signal or a peer cluster, and resumes it then. */
+  waitFor(call: LiveCall, wait: Wait): void;
+  /** Records the result of an attempt, or the error that kept it from starting. */
+  onAttemptDone(call: LiveCall, answer: Execution | SkeinError): void;
+  /** Completes a call and starts the next calls of its step. */
+  complete(live: LiveStep, index: number, result: Result<Json>): void;
+}
+
+/** Apart from `durable`, these methods must be called inside an actor turn of the run. */
 export interface RunContext {
   readonly args: RunArgs;
-  readonly log: RunLog;
-  readonly budget: RunBudget;
-  readonly stream: RunStream;
   readonly system: ActorSystem;
   readonly nowMs: number;
   readonly record: RunRecord;
-  /** Whether the run's outcome is decided. */
+  readonly log: RunLog;
+  readonly budget: RunBudget;
+  readonly stream: RunStream;
+  readonly calls: CallControl;
+
+  /** Whether this incarnation takes no further turn. */
   readonly isOver: boolean;
-  /** Whether the run starts nothing more in this incarnation, because it is being paused or moved, or is over. */
-  readonly isResting: boolean;
-  /** Whether the run rests because it is moving to another node, or its node is stopping. */
-  readonly isLeaving: boolean;
-  /** Aborts when the next incarnation is wanted. This one then stops following its long calls. */
-  readonly restarting: AbortSignal;
-  readonly notes: { setProgress(attempt: OfAttempt, progress: ToolProgress): void };
+  /** Whether this incarnation starts nothing more, because it drains or is over. */
+  readonly isDraining: boolean;
+  /** Whether it drains because the run is moving to another node, or its node is stopping. */
+  readonly isHandingOver: boolean;
   /** Whether nothing is executing, so that the run only waits. */
   readonly isWaiting: boolean;
+  /** Returns the reason why no call may start, if there is one. `isNew`: the history does not have the call. */
+  whyStopped(isNew?: boolean): SkeinError | undefined;
+
   recordOf(step: string, call: number): CallRecord | undefined;
   /** Applies an event to the run's state. The event is appended to the journal when the turn ends. */
   emit(event: RunEvent): void;
-  /** Handles the result of `work` in a turn of its own. The run is not suspended until then. */
-  after<T>(work: Promise<T>, act: (value: T) => void): void;
-  /** Settles when this turn's events are durable. Returns an error if they are not. */
-  durable(): Promise<SkeinError | undefined>;
-  /** Causes a turn after a delay, unless the run has been suspended by then. It replaces a timer of the same name. */
-  wakeIn(name: string, delayMs: number): void;
-  /** Returns the reason why no call may start, if there is one. `isNew`: the history does not have the call. */
-  whyStopped(isNew?: boolean): SkeinError | undefined;
-  /** Starts a call, or resumes it from its recorded state. */
-  startCall(live: LiveStep, index: number, target: CallTarget): void;
-  /** Finishes the run with a failure, or with its output if `failed` is undefined. */
-  end(failed: RunFailure | undefined): void;
-  pause(by: string, why?: { readonly spent: SkeinError }): void;
   /** Notes CPU time of the workflow's code, which the next suitable event records. */
   addCodeCpu(cpuMs: number): void;
-  /** Starts nothing more in this incarnation. */
-  rest(): void;
-  /** Ends this incarnation. The next one resumes from the event history. */
+  /** Settles when this turn's events are durable. Returns an error if they are not. */
+  durable(): Promise<SkeinError | undefined>;
+
+  /** Handles the result of `work` in a turn of its own. The run is not suspended until then. */
+  after<T>(work: Promise<T>, act: (value: T) => void): void;
+  /** Like `after`, for a short delay. Only one delay of a name may be pending. */
+  afterDelay(name: string, delayMs: number, act: () => void): void;
+  /** Causes a turn after a delay, unless the run has been suspended by then. It replaces a timer of the same name. */
+  wakeIn(name: string, delayMs: number): void;
+
+  /** Finishes the run with a failure, or with its output if `failed` is undefined. */
+  end(failed: RunFailure | undefined): void;
+  /** Records that the run waits for an operator, and drains it. */
+  pause(by: string, why?: { readonly spent: SkeinError }): void;
+  /** Starts nothing more in this incarnation, which stops once its calls have ended. */
+  drain(cause: DrainCause): void;
+  /** Stops this incarnation at once. The next one resumes from the event history. */
   interrupt(error: SkeinError): void;
-  /** Waits until the call's start is durable. Returns an error if the call must not be made. */
-  beforeEffect(call: LiveCall): Promise<SkeinError | undefined>;
-  /** Makes a call wait for a time, a signal or a peer cluster. `isNew`: the wait is not in the event history yet. */
-  waitFor(call: LiveCall, wait: Wait, isNew: boolean): void;
-  /** Records the result of an attempt, or the error that kept it from starting. */
-  onAttemptDone(call: LiveCall, answer: Execution | SkeinError): void;
-  /** Fails a call that cannot start, or pauses the run if its budget is exhausted and the plan asks for that. */
-  cannotStart(call: LiveCall, error: SkeinError): void;
-  /** Completes a call and starts the next calls of its step. */
-  completeCall(live: LiveStep, index: number, result: Result<Json>): void;
 }
 
 /** Decides which calls a run makes. A plan's graph is one driver, and workflow code is the other. */
@@ -92,8 +109,10 @@ export interface RunDriver {
   readonly nextTimerMs?: number | undefined;
   /** Whether the run has calls that have not ended. */
   readonly hasOpenCalls: boolean;
-  /** Whether the run should stay in memory although it only waits. */
-  readonly keepsAwake: boolean;
+  /** Whether the next deadline is too near for a suspension. */
+  readonly awaitsTimer: boolean;
+  /** Whether the run has just had an input, and a replay would cost more than a short wait for the next. */
+  readonly isCostlyToReplay: boolean;
   /** Whether the driver awaits work of its own, for which the run keeps its place. */
   readonly isComputing: boolean;
   /** Set while flow control holds the run. It wakes at this time, whatever its calls wait for. */

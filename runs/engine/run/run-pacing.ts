@@ -46,11 +46,11 @@ export class RunPacing {
       const stalledMs = this.#stalledMs;
       this.#writes--;
       this.#writingSinceMs = clock.monotonicMs();
-      if (stalledMs === 0 || this.#isQueued || run.isResting || run.record.isIdle) return;
+      if (stalledMs === 0 || this.#isQueued || run.isDraining || run.record.isIdle) return;
       run.budget.queuedMs += stalledMs;
       run.system.tell(self, 'due', () => {
         this.watchBudget();
-        if (!run.isResting) run.emit({ type: 'run.resumed', node: run.system.node, stalledMs });
+        if (!run.isDraining) run.emit({ type: 'run.resumed', node: run.system.node, stalledMs });
       });
     });
   }
@@ -81,7 +81,7 @@ export class RunPacing {
       this.#isQueued = false;
       run.budget.queuedMs += queuedMs;
       this.watchBudget();
-      if (queuedMs >= RECORDED_WAIT_MS && !run.isResting)
+      if (queuedMs >= RECORDED_WAIT_MS && !run.isDraining)
         run.emit({ type: 'run.resumed', node: run.system.node, queuedMs: Math.ceil(queuedMs) });
     });
   };

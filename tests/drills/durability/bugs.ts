@@ -10,8 +10,8 @@ export const DURABILITY_BUGS: readonly Mutant[] = [
   },
   {
     name: 'a new owner repeats the calls that were in flight',
-    file: 'runs/engine/run/run.ts',
-    from: 'return this.#cutOff(call, interruptedExecution(call));',
+    file: 'runs/engine/calls/run-calls.ts',
+    from: 'return this.#results.onCutOff(call, interruptedExecution(call));',
     to: 'return this.#attempt(call);',
   },
   {

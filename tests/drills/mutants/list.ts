@@ -135,8 +135,8 @@ const ACTORS: readonly Mutant[] = [
   {
     name: 'a run finishes before its events are durable',
     file: 'runs/engine/run/run.ts',
-    from: 'void written.then((writeError) => this.#finish(end, writeError));',
-    to: 'this.#finish(end, undefined);',
+    from: ".then((error) => this.#apply({ kind: 'written', error }));",
+    to: ".then(this.#apply({ kind: 'written', error: undefined }));",
   },
   {
     name: "a call's side effect is not recorded",
@@ -152,8 +152,8 @@ const ACTORS: readonly Mutant[] = [
   },
   {
     name: 'a call interrupted by a crash is re-executed regardless of its effects',
-    file: 'runs/engine/run/run.ts',
-    from: 'return this.#cutOff(call, interruptedExecution(call));',
+    file: 'runs/engine/calls/run-calls.ts',
+    from: 'return this.#results.onCutOff(call, interruptedExecution(call));',
     to: 'return this.#attempt(call);',
   },
   {

@@ -99,7 +99,7 @@ describe('a queue', () => {
     const { engine, start, pass, gaps } = setUp('rate');
     start('a', 'b', 'c', 'd');
     await pass(5);
-    engine.runs.rest();
+    engine.runs.drain();
     await pass(40);
     await engine.restart();
     await pass(60);
@@ -182,7 +182,7 @@ describe('a debounce', () => {
 
   it('executes only the last of a burst that an outage has delayed beyond the longest wait', async () => {
     const { engine, start, pass, service } = setUp('quiet');
-    engine.runs.rest();
+    engine.runs.drain();
     start('a', 'b', 'slow');
     await pass(20);
     await engine.restart();

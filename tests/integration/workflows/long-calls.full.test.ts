@@ -394,7 +394,7 @@ describe('a call', () => {
     run.engine.life = { die: () => undefined };
     await run.engine.restart();
     await run.pass(700);
-    previous.rest();
+    previous.drain();
     expect(await run.ending(9_000)).toBe(20);
     expect(run.calls.map(({ attempt }) => attempt)).toEqual(upTo(20));
   });

@@ -646,7 +646,7 @@ describe('a run whose history is loading when its node suspends its runs', () =>
     const signalled = { type: 'run.signalled', name: 'go', by, value: { value: null } };
     await run.engine.must(runs.events.append(run.runId, signalled));
     runs.resume([run.runId]);
-    runs.rest();
+    runs.drain();
     await run.pass(10);
     expect(run.notes).toEqual([]);
     runs.wake();

@@ -216,7 +216,7 @@ describe('signal-with-start', () => {
     const runId = await add('tea');
     const { outcome } = engine.start('messaging', { key: 'ada', runId: undefined });
     await engine.time.advance(10_000);
-    engine.runs.rest();
+    engine.runs.drain();
     expect(await runOn(engine.time, outcome)).toMatchObject({
       runId,
       error: { code: 'RUN_INTERRUPTED' },

@@ -77,7 +77,7 @@ describe('a retry after an outage', () => {
     async (name) => {
       const { engine, time, control, service, run } = await started(name, { isDown: true });
       service.isDown = false;
-      engine.runs.rest();
+      engine.runs.drain();
       await engine.must(control.retry(run.runId, { by }));
       await engine.restart();
       await time.advance(1_000);

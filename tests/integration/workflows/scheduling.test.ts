@@ -210,7 +210,7 @@ describe('while the code of its runs waits for a sandbox', () => {
     const run = start('slow');
     await time.advance(100);
     let isSuspended = false;
-    engine.runs.rest();
+    engine.runs.drain();
     void engine.runs.suspend(() => true).then(() => (isSuspended = true));
     await time.advance(1_100);
     expect(isSuspended).toBe(true);

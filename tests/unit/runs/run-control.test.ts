@@ -41,7 +41,7 @@ function setUp(rules: readonly FailureRule[] = []) {
       system,
       execute: runs.execute.bind(runs),
       recover: runs.resume.bind(runs),
-      rest: runs.rest.bind(runs),
+      drain: runs.drain.bind(runs),
       wake: runs.wake.bind(runs),
       close: runs.close.bind(runs),
       suspend: runs.suspend.bind(runs),
@@ -225,7 +225,7 @@ describe('a started run', () => {
   it('is finished by the next incarnation of a node that suspended its runs', async () => {
     const { runs, live, begin, on, time, outside } = setUp();
     const { runId } = await begin(chain('mails', 'mails', 'mails'));
-    runs.rest();
+    runs.drain();
     await time.advance(1_000);
     const next = live();
     next.recover([runId]);
@@ -391,7 +391,7 @@ describe('a started run', () => {
   it('continues if it is woken before it has suspended, and runs once if it is resumed twice', async () => {
     const { runs, begin, on, outside } = setUp();
     const { runId, ended } = await begin(chain('mails', 'mails', 'mails'));
-    runs.rest();
+    runs.drain();
     runs.wake();
     runs.recover([runId]);
     runs.recover([runId]);

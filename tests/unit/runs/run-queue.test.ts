@@ -80,7 +80,7 @@ describe('runs that wait for slow calls', () => {
     await time.advance(1_000);
     expect(calls).toHaveLength(count);
     void engine.gate.drain(60_000);
-    engine.runs.rest();
+    engine.runs.drain();
     await time.advance(5_000);
     expect(engine.gate.work).toBe('draining');
     await time.advance(6_000);
@@ -129,7 +129,7 @@ describe('queued runs', () => {
     expect(engine.runs.queued).toBe(5);
     await engine.must(engine.control.pause(runs[5].runId, 'ada'));
     void engine.gate.drain(60_000);
-    engine.runs.rest();
+    engine.runs.drain();
     await time.advance(10_000);
     expect([engine.gate.work, calls]).toEqual(['drained', [0, 1, 2]]);
     await engine.restart();
@@ -144,7 +144,7 @@ describe('queued runs', () => {
     const { engine, time, calls } = setUp();
     times(500, () => engine.start('slow'));
     void engine.gate.drain(60_000);
-    engine.runs.rest();
+    engine.runs.drain();
     await time.advance(11_000);
     expect(engine.gate.work).toBe('drained');
     expect(calls.length).toBeLessThan(100);
