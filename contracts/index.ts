@@ -368,6 +368,7 @@ export type {
   SkillPackage,
 } from './skills/manifest.ts';
 export {
+  type BuildSettings,
   type BuiltDeployment,
   DEPLOYMENT_LABEL,
   DEPLOYMENT_PART_LENGTH,

@@ -14,6 +14,7 @@ export {
   type DeployedPackages,
   namesIn,
   packagesOf,
+  reusesContext,
 } from './deployments/packages.ts';
 export { type DeployedCode, readUpload } from './deployments/read-upload.ts';
 export { SourceBuilder } from './deployments/source-builder.ts';

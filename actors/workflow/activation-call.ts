@@ -21,6 +21,8 @@ export interface WorkflowProgram {
   readonly skill: SkillPackage;
   readonly tenant: TenantId;
   readonly contract: CallContract;
+  /** The runs share a frozen context. */
+  readonly reusesContext?: boolean;
 }
 
 const texts = Type.Array(Type.String());
@@ -43,7 +45,7 @@ const checkReports = checker(
 
 /** Returns the call for a batch. It has no grant but logging, because workflow code performs no effects. */
 export function activationCall(
-  { skill, tenant, contract }: WorkflowProgram,
+  { skill, tenant, contract, reusesContext }: WorkflowProgram,
   batch: ActivationBatch,
 ): Invocation {
   const { activations } = batch;
@@ -57,7 +59,7 @@ export function activationCall(
     skill,
     tenant,
     entry: { kind: 'workflow' },
-    input: batch as unknown as Json,
+    input: (reusesContext ? { ...batch, reusesContext } : batch) as unknown as Json,
     grants: contract.grants.log ? { log: true } : {},
     resources: { ...contract.resources, cpuMs: Math.min(wantedMs, LIMITS.skillCpuMsMax) },
     responseBytes: encodedBytesOf(contract.grants.http),

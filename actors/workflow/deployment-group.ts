@@ -1,6 +1,6 @@
 /**
  * The workflows of one version of a deployment that share hosts and batches. They have one author
- * and one tenant, and each run still has a context of its own.
+ * and one tenant, and each run still has its own modules and globals.
  */
 import type { SkillPackage } from '../../contracts/index.ts';
 import { packageOf } from '../../skills/index.ts';
@@ -21,7 +21,7 @@ export class DeploymentGroup {
   readonly #modules: Member[] = [];
   #freeLength: number;
 
-  constructor({ skill: { deployment }, tenant, contract }: WorkflowProgram) {
+  constructor({ skill: { deployment }, tenant, contract, reusesContext = false }: WorkflowProgram) {
     const manifest = {
       name: `deployment ${deployment?.name}`,
       version: deployment?.version ?? '',
@@ -32,7 +32,7 @@ export class DeploymentGroup {
       // These select the memory class of its hosts.
       resources: contract.resources,
     };
-    this.program = { skill: packageOf(manifest, ''), tenant, contract };
+    this.program = { skill: packageOf(manifest, ''), tenant, contract, reusesContext };
     this.#freeLength = contract.resources.memoryMiB * 1024 * 1024 * MODULES_SHARE;
   }
 

@@ -70,7 +70,7 @@ export interface WorkflowLanesOptions {
   readonly cores?: number;
   /** How many hosts the pool can keep busy. */
   readonly hosts?: number;
-  /** Whether the workflows of a deployment share hosts. Default: they do. */
+  /** Whether the workflows of a deployment share hosts, and their runs a context if they ask for that. Default: they do. */
   readonly sharesHosts?: boolean;
 }
 
@@ -90,6 +90,8 @@ export class WorkflowLanes implements WorkflowSandbox {
   readonly #programs = new Map<string, Placement>();
   readonly #groups = new Map<string, readonly (readonly [DeploymentGroup, ProgramLanes])[]>();
   readonly #sharesHosts: boolean;
+  /** The packages for which the node has reported that it shares no context. */
+  readonly #warned = new Map<string, true>();
   #instances = 0;
 
   /** `pool` is the node's own skill pool. */
@@ -101,14 +103,14 @@ export class WorkflowLanes implements WorkflowSandbox {
     this.#node = { system, pool: pool as NodeLanes['pool'], cores, extra: new Set(), extraMax };
   }
 
-  readonly open: WorkflowSandbox['open'] = (program, onQueued, isBackground = false) => {
-    const { skill, tenant, contract } = program;
+  readonly open: WorkflowSandbox['open'] = (given, onQueued, isBackground = false) => {
+    const program = this.#permitted(given);
+    const { skill, tenant, contract, reusesContext } = program;
     const { cpuMs, memoryMiB, inputBytes, outputBytes, logBytes } = contract.resources;
     const mayLog = contract.grants.log === true;
     const responseBytes = encodedBytesOf(contract.grants.http);
-    const terms = [memoryMiB, cpuMs, inputBytes, outputBytes, logBytes, mayLog, responseBytes].join(
-      ' ',
-    );
+    const limits = [memoryMiB, cpuMs, inputBytes, outputBytes, logBytes, mayLog, responseBytes];
+    const terms = `${limits.join(' ')}${reusesContext ? ' reuseContext' : ''}`;
     const version = skill.deployment ? formatDeployment(skill.deployment) : '';
     const key = `${identityOf(skill)} ${skill.contentHash} ${version} ${tenant} ${terms}`;
     const placement = this.#programs.get(key) ?? this.#place(program, terms);
@@ -118,6 +120,19 @@ export class WorkflowLanes implements WorkflowSandbox {
     const places = { lanes, sharing: isApart ? undefined : sharing };
     return new LaneSession(places, String(++this.#instances), { onQueued, isBackground });
   };
+
+  /** A strict node refuses such a deployment, but can get one through another node or an earlier start. */
+  #permitted(program: WorkflowProgram): WorkflowProgram {
+    if (!program.reusesContext || this.#sharesHosts) return program;
+    const { skill, tenant } = program;
+    if (!this.#warned.has(skill.contentHash))
+      this.#node.system.log.warn(
+        'reuseContext does not apply at the sandbox level strict, so each run gets a fresh context',
+        { tenant, workflow: skill.manifest.name },
+      );
+    keepNewest(this.#warned, skill.contentHash, true, PROGRAMS_MAX);
+    return { ...program, reusesContext: false };
+  }
 
   #place(program: WorkflowProgram, terms: string): Placement {
     const { length } = program.skill.source;

@@ -1,6 +1,6 @@
 /** Bundles a folder in a child process, so that the application never loads the bundler. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import type { BuiltDeployment, DeploymentVersion, Result } from '../../contracts/index.ts';
+import type { BuildSettings, BuiltDeployment, Result } from '../../contracts/index.ts';
 import { SkeinHttpError } from '../client/http-error.ts';
 
 /**
@@ -26,13 +26,15 @@ const buildError = (code: string, detail: string): SkeinHttpError =>
 /** Its methods reject with SKILL_BUILD_FAILED or FILE_UNREADABLE. */
 export class BundlerProcess {
   readonly #folder: string;
+  readonly #settings: BuildSettings;
   readonly #child: ChildProcess;
   /** Resolves to what the process has written to stderr. */
   readonly #ended: Promise<string>;
 
   /** `folder` is an absolute path. */
-  constructor(folder: string) {
+  constructor(folder: string, settings: BuildSettings) {
     this.#folder = folder;
+    this.#settings = settings;
     const bases = [import.meta.url ?? '', `${folder}/`, `${process.cwd()}/`];
     // The application's loaders, debugger and watcher must not apply to the bundler.
     const { NODE_OPTIONS: _, WATCH_REPORT_DEPENDENCIES: __, ...env } = process.env;
@@ -54,8 +56,8 @@ export class BundlerProcess {
   }
 
   /** Returns the default name and the version of the folder. Call it once. */
-  scan(): Promise<DeploymentVersion> {
-    return this.#ask(this.#folder);
+  scan(): Promise<Omit<BuiltDeployment, 'code'>> {
+    return this.#ask([this.#folder, this.#settings]);
   }
 
   /** Call this at most once, after `scan`. */
@@ -68,7 +70,7 @@ export class BundlerProcess {
     await this.#ended;
   }
 
-  async #ask<T>(message: string): Promise<T> {
+  async #ask<T>(message: string | object): Promise<T> {
     const quietUntilMs = performance.now() + QUIET_MS;
     const answered = new Promise<Result<T>>((resolve) => {
       this.#child.removeAllListeners('message').on('message', (reply: string | Result<T>) => {

@@ -2,13 +2,13 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { BuiltDeployment, DeploymentResult } from '../../contracts/index.ts';
+import type { BuildSettings, BuiltDeployment, DeploymentResult } from '../../contracts/index.ts';
 import { invalidArgument, SkeinHttpError } from '../client/http-error.ts';
 import { BundlerProcess } from './bundler-process.ts';
 import type { Requests } from './requests.ts';
 import { isNotDeployed, uploadDeployment } from './upload.ts';
 
-export interface DeployOptions {
+export interface DeployOptions extends BuildSettings {
   /** A folder, the file that `skein workflows pack` has built from one, or that file's JSON. */
   readonly workflows: string | URL | object;
   /** Default: the name in the package.json that is nearest to the folder. */
@@ -36,14 +36,17 @@ export async function deploy(
   const workflows = typeof path === 'string' ? resolve(path) : path;
 
   async function upload(keepsCurrent: boolean): Promise<Deployed> {
-    const source = await open(workflows);
+    const source = await open(workflows, { reuseContext: options.reuseContext });
     try {
-      const { name, version } = await source.scan();
+      const { name, version, reuseContext } = await source.scan();
       const request = {
         name: options.name ?? name,
         version,
         keepsCurrent,
         share: keepsCurrent ? undefined : options.share,
+        // Nodes up to release 454d930a refuse the field, so it is left out unless one side has the setting.
+        reuseContext:
+          reuseContext || options.reuseContext ? (options.reuseContext ?? true) : undefined,
       };
       const summary = await uploadDeployment(requests, request, UPLOAD_MS).catch(
         async (thrown: unknown) => {
@@ -70,8 +73,10 @@ export async function deploy(
 
 async function open(
   given: string | object,
+  settings: BuildSettings,
 ): Promise<Pick<BundlerProcess, 'scan' | 'build' | 'close'>> {
-  if (typeof given === 'string' && !given.endsWith('.json')) return new BundlerProcess(given);
+  if (typeof given === 'string' && !given.endsWith('.json'))
+    return new BundlerProcess(given, settings);
   const built = builtIn(typeof given === 'string' ? await readJson(given) : given);
   return { scan: async () => built, build: async () => built, close: async () => undefined };
 }
@@ -88,8 +93,8 @@ async function readJson(file: string): Promise<unknown> {
 /** A dynamic import of the file has its JSON as the default export. */
 function builtIn(value: unknown): BuiltDeployment {
   const fields = (value ?? {}) as Readonly<Record<string, unknown>>;
-  const { name, version, code } = (fields.default ?? fields) as typeof fields;
+  const { name, version, code, reuseContext } = (fields.default ?? fields) as typeof fields;
   if (typeof name === 'string' && typeof version === 'string' && typeof code === 'string')
-    return { name, version, code };
+    return { name, version, code, ...(reuseContext === true && { reuseContext }) };
   throw invalidArgument('workflows', 'a value without name, version and code', EXPECTED);
 }

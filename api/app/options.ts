@@ -1,11 +1,12 @@
 /** The options of `connect`, and their validation. */
 
+import type { BuildSettings } from '../../contracts/index.ts';
 import type { Tools } from '../../entry/workflow.ts';
 import type { NodeOptions } from '../../runtime/index.ts';
 import { invalidArgument, refuseUnknown } from '../client/http-error.ts';
 import type { AroundTool } from './tools/around-tool.ts';
 
-interface CommonOptions {
+interface CommonOptions extends BuildSettings {
   /** The functions that workflows can call. */
   readonly tools?: Tools;
   /** The folder of the workflows and actors to deploy, or a deployment that was built ahead of time. */
@@ -53,6 +54,7 @@ const COMMON = [
   'workflows',
   'name',
   'share',
+  'reuseContext',
   'concurrency',
   'timeoutMs',
   'aroundTool',
@@ -97,6 +99,7 @@ export function checkOptions(options: ConnectOptions): void {
   if (options.share !== undefined) checkShare(options.share);
   if (options.share !== undefined && options.workflows === undefined)
     throw invalidArgument('share', 'no `workflows`', 'the code that is to get the share');
+  checkReuse(options);
   for (const [field, value] of Object.entries({ aroundTool, onError }))
     if (value !== undefined && typeof value !== 'function')
       throw invalidArgument(field, shown(value), 'a function');
@@ -104,6 +107,13 @@ export function checkOptions(options: ConnectOptions): void {
     throw invalidArgument('aroundTool', 'no `tools`', 'the tools that it is to wrap');
   if (options.url === undefined) checkEmbedded(options);
   else checkRemote(options);
+}
+
+function checkReuse({ reuseContext, workflows }: ConnectOptions): void {
+  if (reuseContext !== undefined && typeof reuseContext !== 'boolean')
+    throw invalidArgument('reuseContext', shown(reuseContext), 'true or false');
+  if (reuseContext && workflows === undefined)
+    throw invalidArgument('reuseContext', 'no `workflows`', 'the code that is to share a context');
 }
 
 function checkEmbedded(options: EmbeddedOptions): void {

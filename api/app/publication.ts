@@ -25,12 +25,14 @@ export async function publish(
   key: string,
   options: ConnectOptions,
 ): Promise<Publication> {
-  const { workflows, name, share, concurrency, onError } = options;
+  const { workflows, name, share, reuseContext, concurrency, onError } = options;
   const tools = toolSetOf(options.tools, options.aroundTool);
   const requests = new Requests(connection, key, options.timeoutMs);
   await greet(requests, options);
   let deployed =
-    workflows === undefined ? undefined : await deploy(requests, { workflows, name, share });
+    workflows === undefined
+      ? undefined
+      : await deploy(requests, { workflows, name, share, reuseContext });
   for (const { message } of deployed?.impact ?? []) report(options, new Error(message));
   // An embedded node calls the tools itself.
   const isReplica = options.url !== undefined && (tools.size > 0 || deployed);

@@ -1,5 +1,6 @@
 /** Deploys, lists and rolls back the code of a tenant. */
 import type {
+  BuildSettings,
   BuiltDeployment,
   DeploymentResult,
   DeploymentVersion,
@@ -19,7 +20,7 @@ export interface RolloutOptions {
 }
 
 /** The options of `deploy`. */
-export interface DeployOptions extends RolloutOptions {
+export interface DeployOptions extends RolloutOptions, BuildSettings {
   /** Ramps the version: it gets this share of new runs, events and actor keys, from 0 to 1, and does not become current. */
   readonly share?: number;
   /** Locks the deployment, so that the tenant's own keys cannot change, shadow or read it. It needs an admin key. */
@@ -89,8 +90,8 @@ async function change(
 
 export const tenantCode = (requests: Pick<Requests, 'send'>): TenantCode => ({
   deploy: async (code, options = {}) => {
-    checkFields('deploy', code, ['name', 'files', 'version', 'code']);
-    checkFields('deploy', options, ['share', 'dryRun', 'isLocked']);
+    checkFields('deploy', code, ['name', 'files', 'version', 'code', 'reuseContext']);
+    checkFields('deploy', options, ['share', 'dryRun', 'isLocked', 'reuseContext']);
     return uploadDeployment(requests, { ...code, ...options, name: code.name ?? 'main' }, BUILD_MS);
   },
   deployments: {

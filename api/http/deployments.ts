@@ -28,6 +28,7 @@ const VersionSchema = Type.Object(
     deployedAt: Type.String({ format: 'date-time' }),
     replicas: Type.Integer({ description: 'The connected replicas that run this version.' }),
     isWithdrawn: Type.Optional(Type.Boolean({ description: 'It gets no new work.' })),
+    reuseContext: Type.Optional(Type.Boolean({ description: 'Its runs share a frozen context.' })),
     outcomes: Type.Optional(
       Type.Object(
         { runs: OutcomesSchema, turns: OutcomesSchema },

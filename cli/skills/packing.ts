@@ -2,7 +2,7 @@
 
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { counted, reasonOf, skeinError } from '../../contracts/index.ts';
+import { type BuildSettings, counted, reasonOf, skeinError } from '../../contracts/index.ts';
 import { makeFolder } from '../../host/index.ts';
 import {
   DefinitionSandbox,
@@ -46,12 +46,23 @@ export async function typesCommand(path: string, options: GlobalOptions): Promis
   return 0;
 }
 
-export async function packCommand(
-  path: string,
-  options: GlobalOptions & { readonly out?: string },
-): Promise<number> {
+interface PackOptions extends GlobalOptions, BuildSettings {
+  readonly out?: string;
+}
+
+export async function packCommand(path: string, options: PackOptions): Promise<number> {
   if (existsSync(`${path}/`) && !existsSync(join(path, 'skill.json')))
     return packDeployment(path, options);
+  if (options.reuseContext) {
+    const facts = {
+      found: path,
+      expected: 'a folder of workflows, because it applies to a deployment',
+    };
+    return reportError(
+      skeinError('ARGUMENT_INVALID', { argument: '--reuse-context', ...facts }),
+      options.json,
+    );
+  }
   const packed = await packSkill(resolve(path));
   if (!packed.ok) return reportError(packed.error, options.json);
   const { publishable, types, notes } = packed.value;
@@ -86,9 +97,9 @@ export async function packCommand(
 
 async function packDeployment(
   folder: string,
-  { out, json }: GlobalOptions & { readonly out?: string },
+  { out, json, reuseContext }: PackOptions,
 ): Promise<number> {
-  const scanned = await scanDeployment(folder);
+  const scanned = await scanDeployment(folder, { reuseContext });
   const built = scanned.ok ? await scanned.value.build({ onProgress: printNote }) : scanned;
   if (!built.ok) return reportError(built.error, json);
   // A mistake in a definition fails the build, and not only the start of the application.

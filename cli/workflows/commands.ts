@@ -37,6 +37,7 @@ export function addWorkflowCommands(program: CliCommand): void {
       oneValue,
     )
     .option('--lock', "keep the tenant's own keys from changing the deployment; needs an admin key")
+    .option('--reuse-context', 'let the runs share one frozen context, which saves CPU time')
     .handle(async (options: DeployOptions, path: string) =>
       (await import('./deploy.ts')).deployCommand(path, options),
     );
@@ -69,6 +70,7 @@ export function addWorkflowCommands(program: CliCommand): void {
     .example('skein workflows pack ./workflows')
     .argument('<folder>', 'folder of workflow and actor files, or one such file')
     .option('--out <file>', 'output file (default: NAME.deployment.json)')
+    .option('--reuse-context', 'let the runs share one frozen context, which saves CPU time')
     .handle(async (options, folder: string) =>
       (await import('../skills/packing.ts')).packCommand(folder, options),
     );

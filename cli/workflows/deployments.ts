@@ -107,10 +107,15 @@ function printDeployments(deployments: readonly DeploymentReport[]): void {
   printTable(deployments.flatMap(rowsOf), { header: HEADER, fit: 'wrap' });
   printLine(dim('The failure rates cover the last hour.'));
   for (const { name, current, versions, isLocked } of deployments) {
-    const { workflows = [], actors = [] } =
-      versions.find(({ version }) => version === current) ?? {};
+    const {
+      workflows = [],
+      actors = [],
+      reuseContext,
+    } = versions.find(({ version }) => version === current) ?? {};
     const lock = isLocked ? ' Only an admin key can change it.' : '';
-    printLine(wrap(`${name}@${current} has ${[...workflows, ...actors].join(', ')}.${lock}`, 2));
+    const reuse = reuseContext ? ' Its runs share a context.' : '';
+    const names = [...workflows, ...actors].join(', ');
+    printLine(wrap(`${name}@${current} has ${names}.${reuse}${lock}`, 2));
   }
 }
 

@@ -207,13 +207,13 @@ function* publicEntriesOf(object: object, keys: Iterable<string>): Iterable<Entr
     if (typeof member !== 'object' || !/^_(?!id$)/.test(key)) yield [key, member];
 }
 
-/** Returns the names of the getters that an object inherits. */
+/** Returns the names of the getters that an object inherits. In a frozen context, one with `originalValue` stands for a built-in method. */
 function gettersOf(object: object, depth = 0): readonly string[] {
   const prototype: object | null = Object.getPrototypeOf(object);
   if (prototype === null || depth === DEPTH_MAX) return [];
   const members = Object.entries(Object.getOwnPropertyDescriptors(prototype));
   return [
-    ...members.flatMap(([key, { get }]) => (get ? key : [])),
+    ...members.flatMap(([key, { get }]) => (get && !('originalValue' in get) ? key : [])),
     ...gettersOf(prototype, depth + 1),
   ];
 }

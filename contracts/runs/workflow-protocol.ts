@@ -17,6 +17,8 @@ export interface Behaviour {
   readonly runtime: number;
   /** The node has been told to sort the keys of objects, whatever the version. */
   readonly sortsKeys?: true;
+  /** The run shares a frozen context with others, whenever its package has `workflow.reuseContext`. */
+  readonly reusesContext?: true;
 }
 
 /** The behaviour of a run that records none. */
@@ -210,6 +212,8 @@ export interface ActivationBatch {
   readonly released: readonly string[];
   /** The host drops the least recently used instances beyond this number. Default: it drops none. */
   readonly instancesMax?: number;
+  /** The instances share one frozen context. Default: each has its own. */
+  readonly reusesContext?: true;
 }
 
 /** The position of an input, and the JSON of the items that the code has emitted at it, joined by commas. */

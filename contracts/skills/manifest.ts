@@ -293,6 +293,12 @@ const WorkflowSchema = Type.Object(
         description: 'The behaviour version of the bundled runtime. Default 1.',
       }),
     ),
+    reuseContext: Type.Optional(
+      Type.Literal(true, {
+        description:
+          'Its deployment was built with `reuseContext`, so new runs share a frozen context.',
+      }),
+    ),
     sealed: Type.Optional(
       Type.Literal(true, {
         description:

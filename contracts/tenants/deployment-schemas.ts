@@ -61,6 +61,12 @@ export const DeployRequestSchema = Type.Object(
           'Locks the deployment with this upload, so that only an admin key can change it or read its files. It needs an admin key.',
       }),
     ),
+    reuseContext: Type.Optional(
+      Type.Boolean({
+        description:
+          'Builds `files` so that the runs of its workflows share a frozen context. A version that is already built must have this setting.',
+      }),
+    ),
     dryRun: Type.Optional(
       Type.Boolean({ description: 'Reports the impact, and neither stores nor changes anything.' }),
     ),

@@ -17,6 +17,17 @@ export interface DeploymentVersion {
 export interface BuiltDeployment extends DeploymentVersion {
   /** The compressed bundles. */
   readonly code: string;
+  /** It was built with that setting. */
+  readonly reuseContext?: true;
+}
+
+/** How a deployment is built. Other settings give another version. */
+export interface BuildSettings {
+  /**
+   * Its workflows' runs share one V8 context, whose built-in objects are frozen. That saves CPU time and memory, and
+   * each run still has its own modules and globals. By default each run gets a fresh context.
+   */
+  readonly reuseContext?: boolean | undefined;
 }
 
 /** The text of each file of an upload, by its relative path. */

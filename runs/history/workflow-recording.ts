@@ -87,6 +87,7 @@ export const RecordedWorkflowSchema = Type.Object({
       engine: Type.Integer(),
       runtime: Type.Integer(),
       sortsKeys: Type.Optional(Type.Literal(true)),
+      reusesContext: Type.Optional(Type.Literal(true)),
     }),
   ),
   inherited: Type.Optional(Type.Object({ seed: text, runId: text })),

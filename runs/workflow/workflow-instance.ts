@@ -154,8 +154,15 @@ export class WorkflowInstance {
     const contract = contractOf(manifest, terms);
     if (!contract.ok) return contract;
     this.#batchBytes = batchBytesOf(contract.value);
+    // An upgrade can give the run a package that was built without the option.
+    const reusesContext = this.#history.behaviour.reusesContext && manifest.workflow?.reuseContext;
     this.#session = sandbox.open(
-      { skill, tenant: definition.tenant, contract: contract.value },
+      {
+        skill,
+        tenant: definition.tenant,
+        contract: contract.value,
+        ...(reusesContext && { reusesContext }),
+      },
       onQueued,
       isScheduled(definition),
     );

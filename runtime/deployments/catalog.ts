@@ -22,6 +22,8 @@ export interface VersionRecord extends Upload {
   readonly access: ToolAccess;
   /** The platform has uploaded it as code that the tenant's keys cannot change. */
   isLocked?: true;
+  /** It was built with that setting. */
+  readonly reuseContext?: true;
   /** No run can start from a retired version. It is deleted unless it turns out to be in use. */
   retiredAtMs?: number;
   /** The version only finishes the work that it has. */

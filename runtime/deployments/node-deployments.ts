@@ -20,7 +20,12 @@ import {
   within,
 } from '../../contracts/index.ts';
 import { refuseBeforeUpgrade } from '../../runs/index.ts';
-import { type DefinedNames, type DeployedCode, decompress } from '../../skills/index.ts';
+import {
+  type DefinedNames,
+  type DeployedCode,
+  decompress,
+  reusesContext,
+} from '../../skills/index.ts';
 import type { AuditEvent } from '../policy/audit-operator.ts';
 import {
   type Catalog,
@@ -40,6 +45,7 @@ import {
   wantedVersion,
 } from './catalog.ts';
 import { ChangeReports, REPORT_MS } from './change-reports.ts';
+import { type ReuseRules, refuseOtherSetting, refuseReuse } from './context-reuse.ts';
 import { CATALOG_VALID_MS, DeployedLookup, type LookupParts } from './deployed-lookup.ts';
 import { EventRoutes } from './event-routes.ts';
 import { refuseSubscriptions } from './failure-subscriptions.ts';
@@ -62,7 +68,7 @@ import {
   whyOverruled,
   withdraw,
 } from './rollout.ts';
-import { type DeployRequest, type UploadParts, Uploads } from './uploads.ts';
+import { type DeployRequest, type RequestedVersion, type UploadParts, Uploads } from './uploads.ts';
 
 /** A connected replica, with the `NAME@VERSION` that it runs. */
 export interface RunningVersion {
@@ -82,18 +88,18 @@ export interface DeploymentReport {
     readonly deployedAt: string;
     readonly replicas: number;
     readonly isWithdrawn?: boolean;
+    readonly reuseContext?: boolean;
     readonly outcomes?: VersionOutcomes;
   })[];
 }
 
 export interface NodeDeploymentsParts
   extends UploadParts,
+    ReuseRules,
     Omit<LiveWorkParts, 'lookup'>,
     Pick<LookupParts, 'refusesInput'> {
   readonly log: Pick<Log, 'info' | 'warn'>;
   readonly isInCluster: boolean;
-  /** Returns the data format that the node writes. */
-  readonly format: () => number;
   /** Prepares the failure events for the subscribers of a new version. Rejects if that is not durable. */
   readonly subscribe?: ((tenant: string, code: DeployedCode) => Promise<void>) | undefined;
   /** Lists the replicas of the cluster. */
@@ -146,6 +152,7 @@ export class NodeDeployments {
         const requested = await this.#uploads.read(tenant, request, guard);
         const { code, ...id } = requested;
         const before = await this.#parts.store.catalog(tenant);
+        this.#checkReuse(request, requested, before);
         const unfit = code && refuseSubscriptions(tenant, code, this.#parts.format());
         if (unfit) valueIn(unfit);
         if (request.dryRun) return { requested, before };
@@ -184,12 +191,13 @@ export class NodeDeployments {
       const reports = catalog.deployments.map(
         async ({ name, current, isPinned, ramp, versions }) => {
           const described = versions.map(
-            async ({ version, deployedAtMs, isWithdrawn, ...upload }) => ({
+            async ({ version, deployedAtMs, isWithdrawn, reuseContext, ...upload }) => ({
               version,
               deployedAt: new Date(deployedAtMs).toISOString(),
               replicas: running.filter((each) => each === formatDeployment({ name, version }))
                 .length,
               ...(isWithdrawn && { isWithdrawn }),
+              ...(reuseContext && { reuseContext }),
               ...(await this.lookup.namesOf(tenant, upload)),
             }),
           );
@@ -348,6 +356,14 @@ export class NodeDeployments {
           'nodes of the previous release would ignore a ramp or a withdrawal. Run `skein upgrade finalize` first',
         ),
       );
+  }
+
+  /** A stored version stays usable, so that a rollback never depends on the node that gets the request. */
+  #checkReuse(request: DeployRequest, { code, ...id }: RequestedVersion, catalog: Catalog): void {
+    if (!code && !versionIn(catalog, id)) return;
+    const isReused = code ? reusesContext(code) : storedVersion(catalog, id).reuseContext === true;
+    refuse(refuseOtherSetting(request.reuseContext, isReused));
+    if (code && isReused) refuse(refuseReuse(id, this.#parts));
   }
 
   /** Edits a draft of the catalog, which has the version by now. */

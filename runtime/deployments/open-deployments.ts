@@ -55,6 +55,7 @@ export function openDeployments(
     log: main.system.log,
     isInCluster: opened.cluster !== undefined,
     format: () => opened.stores.activeFormat?.() ?? DATA_FORMAT,
+    isStrict: options.sandbox?.level === 'strict',
     actors: () =>
       actors()?.stored ?? valueIn<never>(failure('OVERLOADED', { reason: 'the node is starting' })),
     deliveriesOf,
@@ -67,9 +68,10 @@ export function openDeployments(
     audit: auditTo(opened.stores.journal, main.system.log),
     search: (tenant, id, which) =>
       searchRuns({ limit: 1, ...which, tenant, label: `${DEPLOYMENT_LABEL}=${id}`, isWhole: true }),
-    build: (tenant, files) =>
+    build: (tenant, files, { reuseContext }) =>
       builder.build({
         files,
+        reuseContext,
         packages: effects.tenants.offersOf(tenant)?.packages ?? [],
         project: process.cwd(),
       }),

@@ -1,5 +1,6 @@
 /** Reads the code of a request, and stores it as a version. Its methods reject with a `SkeinException`. */
 import {
+  type BuildSettings,
   type BuiltDeployment,
   canonicalJson,
   type DeploymentPart,
@@ -11,7 +12,13 @@ import {
   type SourceFiles,
   valueIn,
 } from '../../contracts/index.ts';
-import { compress, type DeployedCode, namesIn, versionOf } from '../../skills/index.ts';
+import {
+  compress,
+  type DeployedCode,
+  namesIn,
+  reusesContext,
+  versionOf,
+} from '../../skills/index.ts';
 import type { NodeTenants } from '../tenants/node-tenants.ts';
 import {
   type Catalog,
@@ -34,7 +41,7 @@ import { reserveParts, storePart } from './upload-parts.ts';
 import { addKinds, refuseFull } from './upload-quotas.ts';
 
 /** `DeployRequestSchema` describes its fields. */
-export interface DeployRequest extends Rights {
+export interface DeployRequest extends Rights, BuildSettings {
   readonly name: string;
   readonly version?: string;
   readonly files?: SourceFiles;
@@ -56,7 +63,11 @@ export interface UploadParts {
   readonly ports: Pick<Ports, 'clock' | 'timers' | 'random'>;
   readonly tenants?: Pick<NodeTenants, 'sharedKindsOf' | 'addSharedKinds' | 'guardAgainstDeletion'>;
   /** Bundles source files with the packages that the tenant is offered. */
-  readonly build: (tenant: string, files: SourceFiles) => Promise<Result<BuiltDeployment>>;
+  readonly build: (
+    tenant: string,
+    files: SourceFiles,
+    settings: BuildSettings,
+  ) => Promise<Result<BuiltDeployment>>;
   /** Reads an upload in the sandbox, and applies the operator's rules to it. */
   readonly admit: (tenant: string, upload: BuiltDeployment) => Promise<Result<DeployedCode>>;
 }
@@ -87,10 +98,12 @@ export class Uploads {
   async read(tenant: string, given: DeployRequest, guard?: () => void): Promise<RequestedVersion> {
     const { store, build, admit } = this.#parts;
     const request = await this.#joined(tenant, given, guard);
-    const { name, files } = request;
+    const { name, files, reuseContext } = request;
     if (files && (request.version ?? request.code) !== undefined) refuse(invalidUpload('both'));
     guard?.();
-    const { version, code } = files ? valueIn(await build(tenant, files)) : request;
+    const { version, code } = files
+      ? valueIn(await build(tenant, files, { reuseContext }))
+      : request;
     if (version === undefined) return valueIn<never>(invalidUpload('neither'));
     // An editor reads the files back, so even a change that leaves the bundles alike is a new version.
     const id = { name, version: files ? versionOf(canonicalJson([version, files])) : version };
@@ -159,6 +172,7 @@ export class Uploads {
         ...lock,
         ...upload,
         ...(folder && { folder }),
+        ...(reusesContext(code) && { reuseContext: true as const }),
       };
       const isFirst = deployment.current === version;
       if (keepsCurrent && !isFirst) return void deployment.versions.push(record);

@@ -16,7 +16,8 @@ import { GUEST_GLOBALS } from './globals.ts';
 export const inputOfItem = (kind: string): number =>
   kind.startsWith('item ') ? Number(kind.slice('item '.length)) : -1;
 
-const GUEST_WORKFLOW = `
+/** Returns the part that serves one run. `diagnostics` is the text that defines that variable, if any must. */
+export const guestWorkflow = (diagnostics: string): string => `
 const promiseThen = Promise.prototype.then;
 let guest = null;
 let loadFailure = { __proto__: null, kind: 'stuck' };
@@ -30,7 +31,7 @@ const post = (kind, text) => {
   if (text.length > caps.bytes) throw new RangeError('the value is larger than ' + caps.bytes + ' bytes');
   $0(kind, text);
 };
-${spanning(9, REALM_DIAGNOSTICS)}/* A log line never fails the workflow. Lines over the limit are dropped. */
+${spanning(9, diagnostics)}/* A log line never fails the workflow. Lines over the limit are dropped. */
 const log = (level, message, fields) => {
   if (logUnits > caps.logBytes) return;
   const text = stringify([level, diagnostics.text(message, true), fields === undefined ? null : diagnostics.json(fields)]);
@@ -135,4 +136,4 @@ function emit(json) {
 `;
 
 /** Evaluates to a function that takes `$0` and returns the entry function. */
-export const WORKFLOW_PRELUDE = `(function ($0) {'use strict';${GUEST_ENCODE}${GUEST_GLOBALS}${GUEST_BUFFERS}${GUEST_WORKFLOW}})`;
+export const WORKFLOW_PRELUDE = `(function ($0) {'use strict';${GUEST_ENCODE}${GUEST_GLOBALS}${GUEST_BUFFERS}${guestWorkflow(REALM_DIAGNOSTICS)}})`;

@@ -12,13 +12,16 @@ import type { RunFrame } from '../protocol/frames.ts';
 import { type SplitJson, splitBytesOf, splitJson } from '../protocol/long-texts.ts';
 import { QUANTUM_MS } from './run-limits.ts';
 
-/** The context of one run. */
+/** The state of one run in the isolate. */
 export interface Instance {
   readonly isolate: ivm.Isolate;
-  readonly context: ivm.Context;
-  readonly enter: ivm.Reference;
+  /** Queues a call of the prelude's entry function. */
+  readonly enter: (args: readonly unknown[]) => Promise<unknown>;
   /** Runs the top level of the module. */
   readonly load: ivm.Reference;
+  readonly release: () => void;
+  /** Set in a shared context. It follows the instance's entries, and rejects if its code has not stopped. */
+  readonly leave?: () => Promise<unknown>;
   post: (kind: string, text: string) => void;
   isLoaded: boolean;
   inputs: number;
@@ -35,8 +38,10 @@ interface Output {
   state: 'idle' | 'busy' | 'late';
   /** The number of inputs that it has accepted, but not given to its code. */
   backlog: number;
-  isOutOfMemory: boolean;
+  hasExceededLimit: boolean;
 }
+
+export type Limit = 'cpu' | 'heap';
 
 const TASKS_AT_ONCE = 256;
 
@@ -45,7 +50,7 @@ export class WorkflowBatch {
   progress = 0;
   readonly #frame: RunFrame;
   readonly #activations: readonly Activation[];
-  readonly #onOutOfMemory: () => void;
+  readonly #onLimit: (limit: Limit) => void;
   readonly #reports: (ActivationReport | undefined)[];
   /** The activations that have entries queued, in the order of those. */
   readonly #executing = new Set<number>();
@@ -54,10 +59,14 @@ export class WorkflowBatch {
   #outputBytes = 0;
   #logBytes = 0;
 
-  constructor(frame: RunFrame, activations: readonly Activation[], onOutOfMemory: () => void) {
+  constructor(
+    frame: RunFrame,
+    activations: readonly Activation[],
+    onLimit: (limit: Limit) => void,
+  ) {
     this.#frame = frame;
     this.#activations = activations;
-    this.#onOutOfMemory = onOutOfMemory;
+    this.#onLimit = onLimit;
     this.#reports = activations.map(() => undefined);
   }
 
@@ -83,7 +92,7 @@ export class WorkflowBatch {
    * Returns the same for a batch that was cut off at a limit. It names the activation that was
    * executing, so that the others do not fail with it.
    */
-  jsonAtLimit(limit: 'cpu' | 'heap'): SplitJson | undefined {
+  jsonAtLimit(limit: Limit): SplitJson | undefined {
     const [culprit] = this.#executing;
     if (culprit === undefined || this.#activations.length === 1) return undefined;
     return this.#serialize(
@@ -129,9 +138,10 @@ export class WorkflowBatch {
         ),
       ),
       enter(...askStatus),
+      this.#leave(instance, output),
     ]);
     const isBroken = (): boolean =>
-      output.isOutOfMemory ||
+      output.hasExceededLimit ||
       (output.state === 'idle' && output.status === '' && instance.isolate.isDisposed);
     if (output.state === 'busy' && !isBroken()) {
       this.#executing.delete(at);
@@ -166,11 +176,24 @@ export class WorkflowBatch {
       const { backlog } = output;
       output.state = 'idle';
       const entries = [...Array.from({ length: tasks }, () => ['task']), askStatus];
-      await Promise.all(entries.map((args) => enterInstance(instance, args)));
+      await Promise.all([
+        ...entries.map((args) => enterInstance(instance, args)),
+        this.#leave(instance, output),
+      ]);
       if (output.backlog < backlog) this.progress++;
       tasks = output.backlog < backlog ? 2 : Math.min(2 * tasks + 1, TASKS_AT_ONCE);
     }
     this.progress++;
+  }
+
+  /** Code that goes on after its entries would execute as the next instance, so it ends the batch as an endless loop does. */
+  #leave({ leave, isolate }: Instance, output: Output): Promise<unknown> | undefined {
+    return leave?.().catch(() => this.#exceed(output, isolate.isDisposed ? 'heap' : 'cpu'));
+  }
+
+  #exceed(output: Output, limit: Limit): void {
+    output.hasExceededLimit = true;
+    this.#onLimit(limit);
   }
 
   /** Returns an object that fills with what the instance posts from now on. */
@@ -184,13 +207,10 @@ export class WorkflowBatch {
       status: '',
       state: 'idle',
       backlog: 0,
-      isOutOfMemory: false,
+      hasExceededLimit: false,
     };
     instance.post = (kind, text) => {
-      if (kind === 'limit') {
-        output.isOutOfMemory = true;
-        return this.#onOutOfMemory();
-      }
+      if (kind === 'limit') return this.#exceed(output, 'heap');
       if (kind === 'busy' || kind === 'late')
         return void Object.assign(output, { state: kind, backlog: Number(text) });
       if (kind === 'log') {
@@ -232,9 +252,7 @@ export class WorkflowBatch {
 }
 
 const enterInstance = (instance: Instance, args: readonly unknown[]): Promise<unknown> =>
-  instance.enter
-    .apply(undefined, args as never[])
-    .catch((thrown: unknown) => instance.post('log', unhandledLine(thrown)));
+  instance.enter(args).catch((thrown: unknown) => instance.post('log', unhandledLine(thrown)));
 
 const LINES_DROPPED = '["warn","log lines were dropped: they exceed the output limit",null]';
 

@@ -1,20 +1,23 @@
 /**
- * Keeps the live instances of a tenant's workflow package or deployment. Each has its own context, so
- * runs share no variables and no globals. They share one isolate and its memory limit. An instance is
- * only a cache, which the node rebuilds from the run's history when it is missing.
+ * Keeps the live instances of a tenant's workflow package or deployment. They share no variables and
+ * no globals, but one isolate and its memory limit. An instance is only
+ * a cache, which the node rebuilds from the run's history when it is missing.
  */
-import type ivm from 'isolated-vm';
 import type { Activation, ActivationBatch } from '../../contracts/index.ts';
-import { addon } from '../addon.ts';
-import { WORKFLOW_PRELUDE } from '../guest/workflow-prelude.ts';
 import type { Ending, RunFrame } from '../protocol/frames.ts';
 import type { SplitJson } from '../protocol/long-texts.ts';
 import type { RunEnd } from './guest-run.ts';
-import { SKILL_FILE, type Skill, scriptOf } from './module-as-script.ts';
+import type { Skill } from './module-as-script.ts';
 import type { Realm } from './realm.ts';
 import type { RealmPool } from './realm-pool.ts';
 import { type HostMeters, watchLimits } from './run-limits.ts';
-import { type Instance, WorkflowBatch } from './workflow-batch.ts';
+import { type Instance, type Limit, WorkflowBatch } from './workflow-batch.ts';
+import {
+  FreshContexts,
+  type Instantiate,
+  SharedContext,
+  type WorkflowContexts,
+} from './workflow-contexts.ts';
 
 export interface WorkflowInstancesOptions extends HostMeters {
   readonly realms: RealmPool;
@@ -23,9 +26,10 @@ export interface WorkflowInstancesOptions extends HostMeters {
 interface Program {
   readonly realm: Realm;
   readonly source: string;
-  readonly prelude: ivm.Script;
+  readonly reusesContext: boolean;
+  readonly contexts: WorkflowContexts;
   /** The compiled modules. That of `source` has the key `OWN`. */
-  readonly scripts: Map<string, ivm.Script>;
+  readonly modules: Map<string, Instantiate>;
 }
 
 export interface BatchEnd extends RunEnd {
@@ -43,8 +47,6 @@ export class WorkflowInstances {
   /** The instances, least recently used first. */
   readonly #instances = new Map<string, Instance>();
   #program: Program | undefined;
-  /** A context that no code of the package has run in yet. */
-  #spare: GuestContext | undefined;
   #isBusy = false;
   /** The size of the process before its first batch. */
   #freshBytes: number | undefined;
@@ -74,7 +76,7 @@ export class WorkflowInstances {
     if (!limit) {
       this.#isBusy = false;
       // The node now commits the commands, so this process would otherwise be idle.
-      if (!this.#spare) timers.immediate(() => this.#prepareSpare(program));
+      if (program.contexts.prepare) timers.immediate(() => this.#prepare(program));
     }
     if (json !== undefined)
       return endWith({ kind: 'value', value: null }, json, limit !== undefined);
@@ -87,18 +89,21 @@ export class WorkflowInstances {
     const { isolate } = this.#program.realm;
     if (!isolate.isDisposed) isolate.dispose();
     this.#instances.clear();
-    this.#program = this.#spare = undefined;
+    this.#program = undefined;
   }
 
   async #programFor(frame: RunFrame & Skill): Promise<Program | Ending> {
     const { source, resources, members = [{ module: OWN, source }] } = frame;
     const known = this.#program;
-    const isFit = known?.source === source && known.realm.memoryMiB === resources.memoryMiB;
+    const isFit =
+      known?.source === source &&
+      known.realm.memoryMiB === resources.memoryMiB &&
+      known.reusesContext === reusesContextIn(frame);
     const program = isFit ? known : await this.#newProgram(frame);
     try {
       for (const { module, source: text } of members)
-        if (text !== undefined && !program.scripts.has(module))
-          program.scripts.set(module, await compile(text, program.realm.isolate));
+        if (text !== undefined && !program.modules.has(module))
+          program.modules.set(module, await program.contexts.compile(text));
       return program;
     } catch (thrown) {
       this.discard();
@@ -109,23 +114,22 @@ export class WorkflowInstances {
   async #newProgram(frame: RunFrame & Skill): Promise<Program> {
     this.discard();
     const realm = await this.#options.realms.take(frame.resources.memoryMiB, frame);
-    const prelude = realm.isolate.compileScriptSync(WORKFLOW_PRELUDE, {
-      filename: 'skein:prelude',
-    });
-    this.#program = { realm, source: frame.source, prelude, scripts: new Map() };
+    const reusesContext = reusesContextIn(frame);
+    const contexts = new (reusesContext ? SharedContext : FreshContexts)(realm.isolate);
+    this.#program = { realm, source: frame.source, reusesContext, contexts, modules: new Map() };
     return this.#program;
   }
 
   async #execute(
     program: Program,
     frame: RunFrame,
-  ): Promise<{ readonly batch: WorkflowBatch; readonly limit: 'cpu' | 'heap' | undefined }> {
+  ): Promise<{ readonly batch: WorkflowBatch; readonly limit: Limit | undefined }> {
     const { clock, timers, residentBytes, processCpuMs } = this.#options;
     const given = frame.input as unknown as ActivationBatch;
-    const end = Promise.withResolvers<'cpu' | 'heap' | undefined>();
+    const end = Promise.withResolvers<Limit | undefined>();
     const outOfMemory = (): void => end.resolve('heap');
     program.realm.onFatalError = outOfMemory;
-    const batch = new WorkflowBatch(frame, given.activations, outOfMemory);
+    const batch = new WorkflowBatch(frame, given.activations, end.resolve);
     const cpuMs = inputMeter(batch, processCpuMs);
     const watch = watchLimits(
       { clock, timers, residentBytes, resources: frame.resources, cpuMs },
@@ -143,26 +147,22 @@ export class WorkflowInstances {
     const { activations, released, instancesMax = Infinity } = input as unknown as ActivationBatch;
     for (const id of released) this.#release(id);
     const instances = activations.map((each) => {
-      const script = program.scripts.get(members?.[each.member ?? 0]?.module ?? OWN);
-      return script && this.#instanceFor(each, program, script);
+      const instantiate = program.modules.get(members?.[each.member ?? 0]?.module ?? OWN);
+      return instantiate && this.#instanceFor(each, instantiate);
     });
     for (const id of this.#instances.keys())
       if (this.#instances.size > Math.max(instancesMax, activations.length)) this.#release(id);
       else break;
+    program.contexts.beforeBatch?.();
     return instances;
   }
 
-  #instanceFor(
-    { instance: id, from }: Activation,
-    program: Program,
-    script: ivm.Script,
-  ): Instance | undefined {
+  #instanceFor({ instance: id, from }: Activation, instantiate: Instantiate): Instance | undefined {
     let instance = this.#instances.get(id);
     // The context of a deferred start is still unused.
     if (from === 0 && instance?.isLoaded !== false) {
       this.#release(id);
-      instance = createInstance(this.#spare ?? createContext(program), script);
-      this.#spare = undefined;
+      instance = instantiate();
     }
     if (instance?.inputs !== from) return undefined;
     this.#instances.delete(id);
@@ -171,58 +171,22 @@ export class WorkflowInstances {
   }
 
   #release(id: string): void {
-    const instance = this.#instances.get(id);
-    if (!instance) return;
+    this.#instances.get(id)?.release();
     this.#instances.delete(id);
-    for (const handle of [instance.enter, instance.load, instance.context]) handle.release();
   }
 
-  #prepareSpare(program: Program): void {
-    if (this.#isBusy || this.#spare || this.#program !== program) return;
+  #prepare(program: Program): void {
+    if (this.#isBusy || this.#program !== program) return;
     try {
-      this.#spare = createContext(program);
+      program.contexts.prepare?.();
     } catch {
       // The isolate has no memory left, which the next batch reports.
     }
   }
 }
 
-/** @throws Error if the source is not a bundled workflow */
-async function compile(source: string, isolate: ivm.Isolate): Promise<ivm.Script> {
-  // Source that parses as a module cannot break out of the script's wrapper function.
-  (await isolate.compileModule(source, SKILL_FILE)).release();
-  const wrapped = scriptOf({ source, entry: 'workflow' });
-  if (!wrapped) throw new Error('its source is not a bundled workflow');
-  return isolate.compileScript(wrapped.text, wrapped.origin);
-}
-
-/** A context that has run only the prelude. */
-type GuestContext = Pick<Instance, 'isolate' | 'context' | 'enter' | 'post'>;
-
-function createContext({ realm: { isolate }, prelude }: Program): GuestContext {
-  const context = isolate.createContextSync();
-  const post = new addon.Callback((kind: string, text: string) => created.post(kind, text), {
-    ignored: true,
-  });
-  const enclose = prelude.runSync(context, { reference: true }) as ivm.Reference;
-  const created: GuestContext = {
-    isolate,
-    context,
-    enter: enclose.applySync(undefined, [post], { result: { reference: true } }) as ivm.Reference,
-    post: () => undefined,
-  };
-  enclose.release();
-  return created;
-}
-
-/** Extends the object itself, because the guest posts to that. */
-const createInstance = (created: GuestContext, script: ivm.Script): Instance =>
-  Object.assign(created, {
-    load: script.runSync(created.context, { reference: true }) as ivm.Reference,
-    isLoaded: false,
-    inputs: 0,
-    commands: 0,
-  });
+const reusesContextIn = ({ input }: RunFrame): boolean =>
+  (input as unknown as ActivationBatch).reusesContext === true;
 
 /**
  * Returns a function that reads the CPU time of the batch's current input. It lags by one reading,

@@ -27,7 +27,7 @@ export interface ThrownError {
 }
 
 const FRAME = /skill\.js:(\d+):(\d+)/g;
-const OWN = /\n\s+at [^\n]*\(?skein:prelude:[^\n]*/g;
+const OWN = /\n\s+at [^\n]*\(?skein:(?:prelude|runtime):[^\n]*/g;
 
 /**
  * This limit bounds the work, which runs on a shared thread and which a skill can trigger on every

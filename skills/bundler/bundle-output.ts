@@ -45,14 +45,15 @@ export function outputOf(
 
 /**
  * Returns the module with an inline source map, which gives errors their file and line. `inputs` is
- * the result of `inputHashOf`.
+ * the result of `inputHashOf`. `complete` makes a last change to the text, within its lines.
  */
 export async function moduleOf(
   output: Output,
   manifest: SkillManifest,
   inputs: string,
+  complete = (text: string): string => text,
 ): Promise<string> {
-  const { text, mappings, names } = await rewritten(
+  const { mappings, names, ...module } = await rewritten(
     {
       text: output.text.replace(WRAPPER_ABOVE, '$1'),
       mappings: output.map.mappings,
@@ -63,6 +64,7 @@ export async function moduleOf(
     },
     REWRITE_MS_MAX,
   );
+  const text = complete(module.text);
   const record =
     manifest.sandbox === false
       ? undefined

@@ -34,6 +34,7 @@ import { isPlatform, PLATFORM, platform, WORKFLOW_RUNTIME, workflowTimers } from
 import { buildInPasses } from './platform-passes.ts';
 import { ProjectFiles } from './project-files.ts';
 import { rejectNodeModules } from './reject-node-builtins.ts';
+import { sharedRuntime } from './shared-runtime.ts';
 import { Tsconfigs } from './tsconfig.ts';
 import { tsconfigPaths, withRemedy } from './tsconfig-paths.ts';
 
@@ -95,10 +96,11 @@ export async function bundleSkill(
   const loaded: LoadedFiles = { ownCode: new Map(), hashes: new Map() };
   const buildFailure = (reason: string) => failure('SKILL_BUILD_FAILED', { file, reason });
   try {
+    const shared = manifest.workflow?.reuseContext && (await sharedRuntime());
     const options = optionsOf(job, {
       // An optional `import()` of a missing package then rejects, as an optional `require` throws.
       platform: { ...PLATFORM, supported: { 'dynamic-import': false } },
-      beforePlatform: [fetchPackages, browserMaps(project)],
+      beforePlatform: [...(shared ? [shared.plugin] : []), fetchPackages, browserMaps(project)],
       files: [tsconfigPaths(configs), confinedFiles(boundary, loaded, configs)],
     });
     const built = await buildInPasses(options, buildModule);
@@ -109,7 +111,7 @@ export async function bundleSkill(
       hashes: loaded.hashes,
       manifest: generated.entry === undefined ? manifest : null,
     });
-    const source = await moduleOf(output, manifest, inputHash);
+    const source = await moduleOf(output, manifest, inputHash, shared?.insertInto);
     const sizeBytes = Buffer.byteLength(source);
     if (sizeBytes > LIMITS.skillSourceBytes)
       return buildFailure(

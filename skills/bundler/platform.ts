@@ -165,9 +165,15 @@ export const platformBuild = (): BuildOptions => ({
 /** The platform file that stands for `skein/workflow`. */
 export const WORKFLOW_RUNTIME = { path: 'workflow.js', namespace: NAMESPACE } as const;
 
+/** The platform file from which `shared-runtime.ts` makes the runtime of a deployment with `reuseContext`. */
+export const SHARED_RUNTIME_FILE = 'shared-workflow.js';
+
 /** The runtime is built alone, so that it cannot change the chunks that the other files share. */
 export const workflowRuntimeBuild = (): BuildOptions => ({
-  entryPoints: { workflow: join(FOLDER, '../workflow/index.ts') },
+  entryPoints: {
+    workflow: join(FOLDER, '../workflow/index.ts'),
+    'shared-workflow': join(FOLDER, '../workflow/shared-runtime.ts'),
+  },
   absWorkingDir: FOLDER,
   bundle: true,
   minify: true,
@@ -247,6 +253,12 @@ async function platformFiles(): Promise<ReadonlyMap<string, string>> {
   return new Map(outputs.map(({ path, text }) => [path.slice(FOLDER.length), text]));
 }
 
+/** Returns the text of a platform file. */
+export async function platformFile(name: string): Promise<string> {
+  files ??= platformFiles();
+  return (await files).get(name) ?? '';
+}
+
 /** The build options shared by all sandboxed skills. */
 export const PLATFORM: Pick<BuildOptions, 'define' | 'inject' | 'mainFields' | 'conditions'> = {
   define: {
@@ -323,8 +335,7 @@ export const platform: Plugin = {
       }
       if (path === 'lazy-globals') return { contents: lazyGlobals(PROPERTY_NAMES) };
       if (path === 'globals') return { contents: INJECTED };
-      files ??= platformFiles();
-      return { contents: (await files).get(path) ?? '' };
+      return { contents: await platformFile(path) };
     });
     onLoad({ filter: /.*/, namespace: STUB_NAMESPACE }, ({ path }) => ({
       contents: throwingStub(path),

@@ -1,13 +1,13 @@
 /**
- * The process in which an application bundles its folder. It answers the first message, a path, with the
+ * The process in which an application bundles its folder. It answers the first message, a path and settings, with the
  * folder's version, and the second with the whole deployment. Lines of progress precede that as strings.
  */
-import { success } from '../../contracts/index.ts';
+import { type BuildSettings, success } from '../../contracts/index.ts';
 import { scanDeployment } from './build.ts';
 
 process.once('disconnect', () => process.exit());
-process.once('message', async (folder: string) => {
-  const scanned = await scanDeployment(folder);
+process.once('message', async ([folder, settings]: [string, BuildSettings]) => {
+  const scanned = await scanDeployment(folder, settings);
   if (!scanned.ok) return void process.send?.(scanned);
   const { build, ...id } = scanned.value;
   const onProgress = (line: string): void => void process.send?.(line);

@@ -3,8 +3,8 @@ import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { basename, join, relative, resolve, sep } from 'node:path';
 import {
+  type BuildSettings,
   type BuiltDeployment,
-  type DeploymentVersion,
   type Failure,
   failure,
   LIMITS,
@@ -37,6 +37,11 @@ const MANIFESTS: Readonly<Record<DefinitionKind, SkillManifest>> = {
   actor: { ...REPORTER, input: false, actor: { messages: {} } },
 };
 
+const SHARING_MANIFESTS: typeof MANIFESTS = {
+  ...MANIFESTS,
+  workflow: { ...REPORTER, workflow: { reuseContext: true } },
+};
+
 interface BuildOptions {
   readonly sites?: readonly DefinitionSite[];
   /** Receives a line after every tenth file. A file that imports a library takes about a second. */
@@ -50,7 +55,7 @@ const FILES_PER_REPORT = 10;
 const FILES_AT_ONCE = 6;
 
 /** A folder whose version is known, which takes one build. */
-export interface ScannedFolder extends DeploymentVersion {
+export interface ScannedFolder extends Omit<BuiltDeployment, 'code'> {
   /** Builds each file. Fails with SKILL_BUILD_FAILED. */
   readonly build: (options?: BuildOptions) => Promise<Result<BuiltDeployment>>;
 }
@@ -64,7 +69,10 @@ export const noDefinitions = (file: string, position?: SourcePosition): Failure 
   });
 
 /** Finds the default name and the version of a folder. Fails with FILE_UNREADABLE or SKILL_BUILD_FAILED. */
-export async function scanDeployment(path: string): Promise<Result<ScannedFolder>> {
+export async function scanDeployment(
+  path: string,
+  settings: BuildSettings = {},
+): Promise<Result<ScannedFolder>> {
   const boundary = await ImportBoundary.of(resolve(path));
   const { folder } = boundary;
   const found = await definitionFiles(folder);
@@ -73,10 +81,15 @@ export async function scanDeployment(path: string): Promise<Result<ScannedFolder
   if (names[0] === undefined) return noDefinitions(folder);
   const bundle = (file: string, manifest: SkillManifest, generated: GeneratedModules) =>
     bundleSkill(folder, join(folder, file), manifest, boundary, generated);
-  const reporter = await bundle(names[0], REPORTER, await reporterModules(names));
+  const reporter = await bundle(names[0], REPORTER, await reporterModules(names, settings));
   if (!reporter.ok) return reporter;
   const origin = await originOf(folder);
-  const id = { name: origin.name, version: versionOf(reporter.value.source) };
+  const id = {
+    name: origin.name,
+    version: versionOf(reporter.value.source),
+    ...(settings.reuseContext && { reuseContext: true as const }),
+  };
+  const manifests = settings.reuseContext ? SHARING_MANIFESTS : MANIFESTS;
   const build: ScannedFolder['build'] = ({ sites, onProgress } = {}) =>
     resultOf(async () => {
       const inTurn = limitConcurrency(FILES_AT_ONCE);
@@ -84,7 +97,7 @@ export async function scanDeployment(path: string): Promise<Result<ScannedFolder
       const building = found.value.map(async (each) => {
         const generated = { entry: entryOf(each) };
         const { source } = valueIn(
-          await inTurn(() => bundle(each.file, MANIFESTS[each.kind], generated)),
+          await inTurn(() => bundle(each.file, manifests[each.kind], generated)),
         );
         if (++done % FILES_PER_REPORT === 0)
           onProgress?.(`bundled ${done} of ${found.value.length} files of ${id.name}`);

@@ -1,4 +1,5 @@
 /** The generated entry modules of a deployment's bundles. */
+import type { BuildSettings } from '../../contracts/index.ts';
 import { VERSION } from '../../host/index.ts';
 import type { GeneratedModules } from '../bundler/bundle.ts';
 import { actorModule } from '../packages/actor-file.ts';
@@ -19,7 +20,10 @@ export function defineDurableActor(given) {
 }`;
 
 /** Returns the modules of the bundle that reports the definitions. Its other exports make the version depend on the runtime. */
-export async function reporterModules(files: readonly string[]): Promise<GeneratedModules> {
+export async function reporterModules(
+  files: readonly string[],
+  { reuseContext }: BuildSettings,
+): Promise<GeneratedModules> {
   const entry = `
 import { describeWorkflow } from 'skein/workflow';
 import { definedActors } from 'skein/actor';
@@ -51,7 +55,7 @@ export default () => {
     },
     files: exporting((each) => each === actor),
   }));
-  return { workflows, actors };
+  return { workflows, actors${reuseContext ? ', reuseContext: true' : ''} };
 };`;
   const original = (await actorModule()).replaceAll(
     /(?<![`'"])\bdefineDurableActor\b/g,

@@ -17,6 +17,10 @@ export function namesIn({ definitions }: DeployedCode): DefinedNames {
   return { workflows: namesOf('workflow'), actors: namesOf('actor') };
 }
 
+/** Returns whether a version was built with `reuseContext`. */
+export const reusesContext = ({ definitions }: DeployedCode): boolean =>
+  definitions.some(({ manifest }) => manifest.workflow?.reuseContext);
+
 /** Returns the packages of a version. */
 export function packagesOf(
   id: Pick<PackageDeployment, 'name' | 'version' | 'access' | 'isLocked'>,

@@ -70,6 +70,7 @@ const ReportSchema = Type.Object({
   actors: Type.Array(Type.Object({ data: Type.Object({ kind: Type.String() }), files }), {
     maxItems: LIMITS.deploymentActors,
   }),
+  reuseContext: Type.Optional(Type.Literal(true)),
 });
 const checkReport = checker(ReportSchema);
 type Report = Static<typeof ReportSchema>;
@@ -132,6 +133,11 @@ function codeOf(reported: Report, bundles: Bundles, deployment: string): Result<
     const [first] = [...reported.workflows, ...reported.actors];
     return noDefinitions(deployment, first && positionIn(sites, nameOf(first)));
   }
+  if (reported.reuseContext && !all.some(({ manifest }) => manifest.workflow)) {
+    const reason =
+      'reuseContext applies only to workflows, and no file exports one. Leave the option out';
+    return failure('SKILL_BUILD_FAILED', { file: deployment, reason });
+  }
   // Each package is hashed and stored by itself, even if it shares its file with others.
   const length = all.reduce((sum, { bundle }) => sum + bundle.source.length, 0);
   if (length > LIMITS.deploymentSourceBytes) {
@@ -163,7 +169,7 @@ const leftOutOf = ({ workflows, actors }: Report): DeployedCode['leftOut'] =>
 
 /** Yields each manifest with its bundle, and with the definition that an error in it belongs to. */
 function* manifestsOf(
-  { workflows, actors }: Report,
+  { workflows, actors, reuseContext }: Report,
   bundles: Bundles,
 ): Generator<readonly [Result<SkillManifest>, FileBundle, DefinitionName]> {
   // A file that re-exports a definition contains more code than the one that makes it.
@@ -176,7 +182,7 @@ function* manifestsOf(
   for (const workflow of workflows) {
     const bundle = smallest('workflow', workflow.files);
     if (!bundle) continue;
-    const manifest = manifestOfPackage(workflow, unexported, bundle);
+    const manifest = manifestOfPackage(workflow, unexported, bundle, reuseContext);
     const failsAlike = (member: ReportedWorkflow): boolean =>
       isDeepStrictEqual(manifestOfPackage(member, [], bundle), manifest);
     const culprit = manifest.ok ? undefined : [workflow, ...unexported].find(failsAlike);
@@ -193,6 +199,7 @@ function manifestOfPackage(
   workflow: ReportedWorkflow,
   children: readonly ReportedWorkflow[],
   { source, file }: FileBundle,
+  reuseContext?: true,
 ): Result<SkillManifest> {
   const members = [workflow, ...children];
   const definition = {
@@ -201,5 +208,5 @@ function manifestOfPackage(
     options: members.map(({ data, options }) => [data.name, options]),
     hasGates: members.some(({ options }) => options.some(([name]) => GATES.includes(name))),
   };
-  return manifestOfWorkflow(definition, source, file);
+  return manifestOfWorkflow(definition, source, file, reuseContext);
 }

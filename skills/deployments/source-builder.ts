@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
+  type BuildSettings,
   type BuiltDeployment,
   failure,
   LIMITS,
@@ -18,7 +19,7 @@ import {
 import { programBeside, realProcesses, realTimers, treeMemoryBytes } from '../../host/index.ts';
 import { refuseFiles } from './source-imports.ts';
 
-export interface SourceJob {
+export interface SourceJob extends BuildSettings {
   readonly files: SourceFiles;
   /** The packages that the files may import. */
   readonly packages: readonly string[];

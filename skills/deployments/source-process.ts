@@ -24,7 +24,12 @@ function withParent(path: string): string {
 }
 
 /** The packages become linked dependencies of a project, which the import boundary then allows. */
-async function build({ files, packages, project }: SourceJob): Promise<BuiltDeployment> {
+async function build({
+  files,
+  packages,
+  project,
+  reuseContext,
+}: SourceJob): Promise<BuiltDeployment> {
   const sources = valueIn(await parseSources(files));
   const imported = valueIn(importedPackages(sources, packages));
   const sites = valueIn(definitionSites(sources));
@@ -39,7 +44,7 @@ async function build({ files, packages, project }: SourceJob): Promise<BuiltDepl
   await writeFile('package.json', JSON.stringify({ dependencies }));
   for (const [file, text] of Object.entries(files))
     await writeFile(withParent(resolve(FOLDER, file)), text);
-  return valueIn(await valueIn(await scanDeployment(FOLDER)).build({ sites }));
+  return valueIn(await valueIn(await scanDeployment(FOLDER, { reuseContext })).build({ sites }));
 }
 
 const pipe = new Socket({ fd: 3 });

@@ -118,6 +118,7 @@ export function manifestOfWorkflow(
   },
   source: string,
   file: string,
+  reuseContext?: true,
 ): Result<SkillManifest> {
   const { name, version, description, capabilities, effects, budget, limits, hasGates, options } =
     definition;
@@ -133,6 +134,7 @@ export function manifestOfWorkflow(
     output: true,
     workflow: {
       runtime: CURRENT_BEHAVIOUR.runtime,
+      ...(reuseContext && { reuseContext }),
       ...(budget && { budget }),
       ...(members.length > 0 && { members }),
       ...(definition.on !== undefined && { on: definition.on }),

@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { ScenarioFailed, scenario, testScenario } from '../../entry/testing.ts';
+import { folderWith, removeFolders, WORKFLOW } from '../integration/deployments/shop.ts';
 import { refusingHost } from '../support/own-addresses.ts';
 import { builtApplication, folderOf, idempotent, recordingTools } from '../support/scenarios.ts';
 
@@ -43,6 +44,26 @@ describe('the application', () => {
       expect(calls).toEqual(['charge 1', 'ship 1']);
     }
   });
+
+  it.each([true, false])(
+    'freezes the context of its runs as reuseContext says: %s',
+    async (reuseContext) => {
+      const workflows = folderWith({
+        'look.ts': `${WORKFLOW}export default workflow('look', async () => Object.isFrozen(Math));`,
+      });
+      const seen = [];
+      const load = async (app) => void seen.push(await (await app.start('look', null)).result());
+      const invariants = { hasLooked: () => assert.ok(seen.length > 0) };
+      const declared = scenario({
+        workflows,
+        reuseContext,
+        clients: 1,
+        setUp: () => ({ load, invariants }),
+      });
+      await testScenario(declared, { faults: [], seeds: 1 }).finally(removeFolders);
+      expect(new Set(seen)).toEqual(new Set([reuseContext]));
+    },
+  );
 
   it('starts a workflow from a reminder after thirty days, at the right time', async () => {
     const mailed = [];

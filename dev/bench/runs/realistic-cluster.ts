@@ -16,4 +16,5 @@ await contest(import.meta.filename, [
   onThreeNodes('a value of 500 rows', { rows: 500 }),
   onThreeNodes('the workflow imports zod', { validates: true }),
   onThreeNodes('30 types in one deployment', { types: 30 }),
+  onThreeNodes('with reuseContext', { reuseContext: true }),
 ]);

@@ -15,4 +15,10 @@ await contest(import.meta.filename, [
   workloadSession('the workflow imports zod', { validates: true }),
   workloadSession('30 types in one deployment', { types: 30 }),
   workloadSession('by HTTP with connected tools', {}, overHttp(connected)),
+  workloadSession('with reuseContext', { reuseContext: true }),
+  workloadSession(
+    'by HTTP with connected tools and reuseContext',
+    { reuseContext: true },
+    overHttp(connected),
+  ),
 ]);

@@ -2,6 +2,7 @@
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
+  type BuildSettings,
   type BuiltDeployment,
   type ErrorDetails,
   failure,
@@ -25,12 +26,15 @@ export interface Release {
 export const DEPLOYMENT = 'scenario';
 
 /** @throws SkeinException with FILE_UNREADABLE, SKILL_BUILD_FAILED or MANIFEST_INVALID. */
-export async function buildReleases({ workflows }: Scenario): Promise<readonly Release[]> {
+export async function buildReleases({
+  workflows,
+  reuseContext,
+}: Scenario): Promise<readonly Release[]> {
   const sandbox = new DefinitionSandbox();
   const releases: Release[] = [];
   for (const given of [workflows].flat()) {
     const folder = resolve(given instanceof URL ? fileURLToPath(given) : given);
-    const built = await build(folder);
+    const built = await build(folder, { reuseContext });
     const upload = { ...built, name: DEPLOYMENT };
     // The process remembers what this finds, so a simulated node starts no real sandbox for the upload.
     releases.push({ folder, upload, code: valueIn(await readUpload(upload, sandbox)) });
@@ -39,8 +43,8 @@ export async function buildReleases({ workflows }: Scenario): Promise<readonly R
 }
 
 /** The bundler names a file relative to its folder, which would not tell the releases apart. */
-async function build(folder: string): Promise<BuiltDeployment> {
-  const scanned = await scanDeployment(folder);
+async function build(folder: string, settings: BuildSettings): Promise<BuiltDeployment> {
+  const scanned = await scanDeployment(folder, settings);
   const built = scanned.ok ? await scanned.value.build() : scanned;
   if (built.ok || built.error.code !== 'SKILL_BUILD_FAILED') return valueIn(built);
   const details = built.error.details as ErrorDetails['SKILL_BUILD_FAILED'];

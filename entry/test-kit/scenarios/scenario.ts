@@ -7,6 +7,7 @@ import type { Invariant, Scenario, ScenarioCode } from './types.ts';
 
 const SCENARIO_OPTIONS = knownOptions<Scenario>({
   workflows: true,
+  reuseContext: true,
   setUp: true,
   clients: true,
   tenants: true,
@@ -55,13 +56,17 @@ export function scenario<Workflows = Workflow>(declared: Scenario<Workflows>): S
     expected: 'an object with workflows and setUp, as the default export of a scenario file',
   });
   assertKnownOptions('scenario', SCENARIO_OPTIONS, declared);
-  const { workflows, setUp, clients, tenants, faults = [], nodes } = declared;
+  const { workflows, setUp, clients, tenants, faults = [], nodes, reuseContext = false } = declared;
   const folders = [workflows].flat();
   const isFolder = (each: unknown): boolean =>
     each instanceof URL || (typeof each === 'string' && each !== '');
   requireArgument(folders.length > 0 && folders.every(isFolder), 'workflows', {
     found: workflows,
     expected: 'the path or URL of a folder, or an array of them',
+  });
+  requireArgument(typeof reuseContext === 'boolean', 'reuseContext', {
+    found: reuseContext,
+    expected: 'true or false',
   });
   requireFunction('setUp', setUp);
   if (clients !== undefined) requireCount('clients', clients, CLIENTS_MAX);

@@ -56,6 +56,8 @@ export interface Scenario<Workflows = Workflow> {
    * deployed at the start, and the faults `deploy` and `roll-back` move between them.
    */
   readonly workflows: string | URL | readonly (string | URL)[];
+  /** Deploys the releases with this option of `connect`, so that their runs share a frozen context. */
+  readonly reuseContext?: boolean;
   /** Creates the state of one execution, and returns the code that uses it. It is called again for each seed. */
   readonly setUp: () => ScenarioCode<Workflows> | Promise<ScenarioCode<Workflows>>;
   /** The number of clients, which start at random times in the first half of `for`. Default: 20. */

@@ -16,11 +16,11 @@ import {
   success,
 } from '../../../contracts/index.ts';
 import { isInspected, letBreakpointsBind } from '../../../host/index.ts';
-import { inputOfItem, WORKFLOW_PRELUDE } from '../../../sandbox/guest/workflow-prelude.ts';
-import { commandDigest, scriptOf, withoutMap } from '../../../sandbox/index.ts';
+import { inputOfItem } from '../../../sandbox/guest/workflow-prelude.ts';
+import { commandDigest, runtimeIn, scriptOf, withoutMap } from '../../../sandbox/index.ts';
 import { debugMapOf, loadSkillPackage, originOf } from '../../../skills/index.ts';
+import { guestIn, guestsIn, type OpenGuest, type VmGuest } from './vm-guests.ts';
 
-const PRELUDE = new Script(WORKFLOW_PRELUDE, { filename: 'skein:prelude' });
 /** A context runs its microtasks after each script, even an empty one. */
 const DRAIN = new Script('');
 const SCRIPTS_MAX = 50;
@@ -110,20 +110,21 @@ export function newContext(): Context {
 
 export const drain = (context: Context): void => DRAIN.runInContext(context);
 
-/** A context that executes one instance at a time. An activation from 0 starts an instance. */
+/** A guest that executes one instance at a time. An activation from 0 starts an instance. */
 export class VmContext {
-  readonly #context: Context;
+  readonly #guest: VmGuest;
   /** Runs the top level of the module. */
   protected load: () => Promise<unknown>;
-  readonly #entry: (...args: unknown[]) => void;
   #post: (kind: string, text: string) => void = ignore;
   #commands = 0;
 
-  constructor(script: Script, context = newContext()) {
-    this.#context = context;
-    const enclose = PRELUDE.runInContext(this.#context);
-    this.#entry = enclose((kind: string, text: string) => this.#post(kind, text));
-    this.load = script.runInContext(this.#context);
+  constructor(script: Script, open = guestIn(newContext())) {
+    this.#guest = open((kind, text) => this.#post(kind, text));
+    this.load = script.runInContext(this.#guest.context);
+  }
+
+  release(): void {
+    this.#guest.release?.();
   }
 
   activate(
@@ -157,8 +158,8 @@ export class VmContext {
   }
 
   #enter(...args: unknown[]): void {
-    this.#entry(...args);
-    drain(this.#context);
+    this.#guest.entry(...args);
+    drain(this.#guest.context);
   }
 }
 
@@ -167,27 +168,43 @@ interface VmSandboxParts {
   readonly newContext: typeof newContext;
 }
 
-/** Gives each session a context of its own. */
-export const vmSandbox = (parts: VmSandboxParts): WorkflowSandbox => ({
-  open: ({ skill, contract }) => {
-    let instance: VmContext | undefined;
-    return {
-      activate: async (activation) => {
-        const script = parts.compile(skill);
-        if (!script) {
-          const reason = 'its source is not a bundled workflow';
-          return failure('SKILL_REFUSED', { skill: skill.manifest.name, reason });
-        }
-        if (activation.from === 0) instance = new VmContext(script, parts.newContext());
-        return success(
-          withHandledRejections(() => instance?.activate(activation, contract) ?? null),
-        );
-      },
-      close: () => {
+/** Gives each session a context of its own, unless its program reuses one. */
+export function vmSandbox(parts: VmSandboxParts): WorkflowSandbox {
+  /** The shared contexts, by their runtime. */
+  const shared = new Map<string, OpenGuest>();
+  const guestFor = ({ skill, reusesContext }: WorkflowProgram): OpenGuest => {
+    const runtime = reusesContext ? runtimeIn(skill.source) : undefined;
+    return runtime === undefined
+      ? guestIn(parts.newContext())
+      : shared.getOrInsertComputed(runtime, () => guestsIn(parts.newContext(), runtime));
+  };
+  return {
+    open: (program) => {
+      const { skill, contract } = program;
+      let instance: VmContext | undefined;
+      const close = (): void => {
+        instance?.release();
         instance = undefined;
-      },
-    };
-  },
-});
+      };
+      return {
+        activate: async (activation) => {
+          const script = parts.compile(skill);
+          if (!script) {
+            const reason = 'its source is not a bundled workflow';
+            return failure('SKILL_REFUSED', { skill: skill.manifest.name, reason });
+          }
+          if (activation.from === 0) {
+            close();
+            instance = new VmContext(script, guestFor(program));
+          }
+          return success(
+            withHandledRejections(() => instance?.activate(activation, contract) ?? null),
+          );
+        },
+        close,
+      };
+    },
+  };
+}
 
 export const VM_SANDBOX = vmSandbox({ compile, newContext });

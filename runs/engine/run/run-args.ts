@@ -219,10 +219,16 @@ export function runStarted(
     [...skills.values()].some(
       ({ manifest }) => manifest.capabilities?.fs || manifest.sandbox === false,
     );
-  const { runtime = 1 } = skills.get(plan.steps[0]?.skill ?? '')?.manifest.workflow ?? {};
+  const { runtime = 1, reuseContext } =
+    skills.get(plan.steps[0]?.skill ?? '')?.manifest.workflow ?? {};
   // A release of format 5 sorts keys only for the first version of the engine.
   const sorting = isNewFormat ? { sortsKeys: true as const } : { engine: 1 };
-  const behaviour = { ...CURRENT_BEHAVIOUR, runtime, ...(startRules?.sortsKeys && sorting) };
+  const behaviour = {
+    ...CURRENT_BEHAVIOUR,
+    runtime,
+    ...(reuseContext && { reusesContext: reuseContext }),
+    ...(startRules?.sortsKeys && sorting),
+  };
   return {
     type: 'run.started',
     runId,

@@ -1,3 +1,4 @@
+import { perRun } from './run-state.ts';
 import type { Shield } from './shields.ts';
 import { peek } from './tasks.ts';
 
@@ -8,7 +9,7 @@ export interface Interruptible {
 }
 
 /** One signal may cover thousands of calls, and an event target compares a new listener with all that it has. */
-const listeners = new WeakMap<AbortSignal, Set<(reason: unknown) => void>>();
+const listeners = perRun(() => new WeakMap<AbortSignal, Set<(reason: unknown) => void>>());
 
 /** Calls `listener` if the signal aborts before the promise has settled. */
 export function onAbort(
@@ -17,12 +18,12 @@ export function onAbort(
   listener: (reason: unknown) => void,
 ): void {
   if (!signal) return;
-  const all = listeners.get(signal) ?? new Set();
-  if (!listeners.has(signal))
+  const all = listeners().get(signal) ?? new Set();
+  if (!listeners().has(signal))
     signal.addEventListener('abort', () => {
       for (const each of all) each(signal.reason);
     });
-  listeners.set(signal, all.add(listener));
+  listeners().set(signal, all.add(listener));
   const remove = (): void => void all.delete(listener);
   void peek(promise, remove, remove);
 }

@@ -13,7 +13,7 @@ export class Cancellation {
   readonly #message: string;
   readonly #warn: (message: string) => void;
   /** The waits that had begun when the run was cancelled. */
-  readonly #earlier = [...pendingPromises];
+  readonly #earlier = [...pendingPromises()];
   /** Each of these that the code settles is progress, as of a queue with a rate limit. */
   #backlog: readonly OwnPromise[] | undefined;
   #progressMs = Date.now();
@@ -43,7 +43,7 @@ export class Cancellation {
   /** Also rejects the waits that began later, for a run that cannot end otherwise. */
   interrupt(nextTimerMs: number): 'interrupted' | 'waiting' | 'exhausted' {
     if (this.interruptEarlier()) return 'interrupted';
-    const left = (this.#backlog ?? [...this.#earlier, ...pendingPromises]).filter(
+    const left = (this.#backlog ?? [...this.#earlier, ...pendingPromises()]).filter(
       ({ state }) => state === 'pending',
     );
     if (left.length !== this.#backlog?.length) this.#progressMs = Date.now();
@@ -54,17 +54,17 @@ export class Cancellation {
       this.#warn(
         'a wait that began after the cancellation was interrupted; if it is clean-up, wrap it in ctx.shield',
       );
-    return ++this.#rounds <= ROUNDS_MAX && this.#reject([...pendingPromises])
+    return ++this.#rounds <= ROUNDS_MAX && this.#reject([...pendingPromises()])
       ? 'interrupted'
       : 'exhausted';
   }
 
   /** Delays go first. Other waits, such as for a lock, then mostly end by themselves, which keeps their library intact. */
   #reject(candidates: readonly OwnPromise[]): boolean {
-    const waits = candidates.filter((each) => pendingPromises.has(each));
+    const waits = candidates.filter((each) => pendingPromises().has(each));
     const delays = waits.filter(({ hasTimer }) => hasTimer);
     for (const wait of delays.length > 0 ? delays : waits) {
-      pendingPromises.delete(wait);
+      pendingPromises().delete(wait);
       wait.reject(this.error());
     }
     return waits.length > 0;

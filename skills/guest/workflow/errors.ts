@@ -9,6 +9,7 @@ import {
   UnsupportedValueError,
 } from '../../../entry/workflow.ts';
 import { siteFrameOf } from './call-sites.ts';
+import { perRun } from './run-state.ts';
 
 /** A command, with an error whose stack has the position of the call in the code. */
 interface Origin {
@@ -28,18 +29,18 @@ export interface Validated {
 }
 
 /** The command whose failure each error reports. */
-const origins = new WeakMap<object, Origin>();
+const origins = perRun(() => new WeakMap<object, Origin>());
 
 /** The errors that decide how a run ends, even if an SDK wraps them in its own. */
-const decisive = new WeakSet<object>();
+const decisive = perRun(() => new WeakSet<object>());
 const WRAPPERS_MAX = 4;
 
 const text = (value: unknown): string => String(value).slice(0, 4_000).toWellFormed();
 
-export const isFailureOfCall = (thrown: unknown): boolean => origins.has(thrown as object);
+export const isFailureOfCall = (thrown: unknown): boolean => origins().has(thrown as object);
 
 export function asDecisive(error: Error): Error {
-  decisive.add(error);
+  decisive().add(error);
   return error;
 }
 
@@ -55,8 +56,8 @@ export function errorOf(error: SkeinError, origin: Origin, isFirstVersion: boole
       writable: true,
       configurable: true,
     });
-  origins.set(made, origin);
-  if (error.code === 'EFFECT_UNKNOWN' && 'isRepeat' in error.details) decisive.add(made);
+  origins().set(made, origin);
+  if (error.code === 'EFFECT_UNKNOWN' && 'isRepeat' in error.details) decisive().add(made);
   return made;
 }
 
@@ -73,7 +74,7 @@ export function endingOf(
   { host, isCancelled }: { readonly host: WorkflowHost; readonly isCancelled: boolean },
 ): WorkflowEnding {
   const inner = decisiveIn(thrown, WRAPPERS_MAX) ?? thrown;
-  const origin = origins.get(thrown as object) ?? origins.get(inner as object);
+  const origin = origins().get(thrown as object) ?? origins().get(inner as object);
   if (origin) return { kind: 'failed', seq: origin.seq, stack: text(origin.site.stack) };
   const own = ownEndingOf(inner, isCancelled);
   if (own) return own;
@@ -83,7 +84,7 @@ export function endingOf(
 }
 
 function decisiveIn(thrown: unknown, depth: number): unknown {
-  if (decisive.has(thrown as object)) return thrown;
+  if (decisive().has(thrown as object)) return thrown;
   try {
     if (depth === 0 || !(thrown instanceof Error)) return undefined;
     return Object.values(Object.getOwnPropertyDescriptors(thrown))

@@ -51,7 +51,7 @@ function awaitedMessages({
 }: Operations): ((message: Message) => boolean) | undefined {
   const open = [...commands.open.values()];
   if (mailbox.awaitsAbort || open.some(awaitsAbort)) return () => true;
-  if (commands.isAnswerNear || !(conditions.isAnyOpen || pendingPromises.size > 0))
+  if (commands.isAnswerNear || !(conditions.isAnyOpen || pendingPromises().size > 0))
     return undefined;
   // A handler with a timer ends by itself, whereas more of its kind, such as long polls, would overlap.
   const hasTimer = open.some(

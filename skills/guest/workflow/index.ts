@@ -7,6 +7,7 @@ import { workflow as define, type Workflow } from '../../../entry/workflow.ts';
 import { supportRewrittenCode } from './async-functions.ts';
 import { hasGates } from './gates.ts';
 import { Instance } from './instance.ts';
+import { perRun } from './run-state.ts';
 
 export {
   CallError,
@@ -19,19 +20,19 @@ export { millisecondsOf } from './durations.ts';
 
 supportRewrittenCode();
 
-const defined = new Map<string, Workflow>();
+const defined = perRun(() => new Map<string, Workflow>());
 
 /** Defines a workflow, and registers it so that a child run can find it by name. */
 export const workflow: typeof define = (name: string, run: Workflow['run'], options?: object) => {
   const definition = define(name, run, options);
-  if (defined.has(name)) throw new TypeError(`two workflows are named ${name}`);
-  defined.set(name, definition);
+  if (defined().has(name)) throw new TypeError(`two workflows are named ${name}`);
+  defined().set(name, definition);
   return definition;
 };
 
 /** Returns the data of a definition from which the manifest of its package is derived. */
 export function describeWorkflow(definition: Workflow): object {
-  const all = [...defined.values()];
+  const all = [...defined().values()];
   return {
     ...dataOf(definition),
     hasGates: all.some(hasGates),
@@ -55,7 +56,7 @@ function optionNamesOf({ name, run: _, ...options }: Workflow): readonly [string
 }
 
 /** The package's `workflow` export, through which the sandbox executes one run. */
-export const createInstance = (host: WorkflowHost): WorkflowGuest => new Instance(defined, host);
+export const createInstance = (host: WorkflowHost): WorkflowGuest => new Instance(defined(), host);
 
 type Capabilities = Record<string, Record<string, (...args: unknown[]) => unknown>>;
 

@@ -83,7 +83,7 @@ export class Instance implements WorkflowGuest, Operations {
     this.conditions = new Conditions(this.commands);
     this.#refusals = new Refusals(host);
     installPromiseHooks();
-    pendingPromises.clear();
+    pendingPromises().clear();
   }
 
   get isCancelled(): boolean {

@@ -3,7 +3,7 @@
 import { awaitsAbort, type Interruptible, onAbort } from './abort.ts';
 import { type Demand, demandFor } from './demand.ts';
 import { servesShield } from './shields.ts';
-import { type Pending, peek, pending, Task } from './tasks.ts';
+import { type Pending, peek, pending, subscriptionCount, Task } from './tasks.ts';
 
 export interface Message {
   readonly name: string;
@@ -181,8 +181,8 @@ export class Mailbox {
     this.#isDispatching = true;
     let woken = 0;
     do {
-      for (let seen = -1; seen !== Task.progress; woken = 0) {
-        seen = Task.progress;
+      for (let seen = -1; seen !== subscriptionCount(); woken = 0) {
+        seen = subscriptionCount();
         for (let tick = SETTLING_TICKS + woken * TICKS_PER_PROMISE; tick > 0; tick--)
           await undefined;
       }

@@ -2,6 +2,7 @@
  * The promises that the code settles itself, as in `new Promise((done) => setTimeout(done, ms))`. They are
  * waits too, which a cancellation must be able to reject.
  */
+import { perRun } from './run-state.ts';
 
 type Settle = (value: unknown) => void;
 type Executor = (resolve: Settle, reject: Settle) => unknown;
@@ -15,15 +16,15 @@ export interface OwnPromise {
 }
 
 const NativePromise = Promise;
-const resolvers = new WeakSet<object>();
-let executing: OwnPromise | undefined;
+const resolvers = perRun(() => new WeakSet<object>());
+const executing = perRun((): { promise: OwnPromise | undefined } => ({ promise: undefined }));
 /** The promises that neither the code nor a cancellation has settled. */
-export const pendingPromises = new Set<OwnPromise>();
+export const pendingPromises = perRun(() => new Set<OwnPromise>());
 
 /** Returns the promise whose executor is running. */
-export const executingPromise = (): OwnPromise | undefined => executing;
+export const executingPromise = (): OwnPromise | undefined => executing().promise;
 
-export const isResolver = (value: unknown): boolean => resolvers.has(value as object);
+export const isResolver = (value: unknown): boolean => resolvers().has(value as object);
 
 /** Returns the executor with which to call `new Promise`, where `type` is what the code means by that name. */
 export function watchedExecutor(type: unknown, executor: Executor): Executor {
@@ -33,17 +34,17 @@ export function watchedExecutor(type: unknown, executor: Executor): Executor {
     const [onValue, onError] = [resolve, reject].map((settle) => (value: unknown) => {
       if (own.state === 'pending')
         own.state = value instanceof NativePromise ? 'resolved' : 'settled';
-      pendingPromises.delete(own);
+      pendingPromises().delete(own);
       settle(value);
     }) as [Settle, Settle];
-    resolvers.add(onValue);
-    pendingPromises.add(own);
-    const outer = executing;
-    executing = own;
+    resolvers().add(onValue);
+    pendingPromises().add(own);
+    const outer = executing().promise;
+    executing().promise = own;
     try {
       return executor(onValue, onError);
     } finally {
-      executing = outer;
+      executing().promise = outer;
     }
   };
 }

@@ -1,23 +1,35 @@
 /** Changes the built-in objects of a workflow's context, so that the tasks learn of every subscription. */
-import { intercept, type Method, replace } from './built-ins.ts';
+import { intercept, type Method, replace, replaceWhile } from './built-ins.ts';
 import { isResolver, watchedExecutor } from './own-promises.ts';
+import { perRun } from './run-state.ts';
 import { isQuiet, noteSubscription, peek, quietly, type Role, Task } from './tasks.ts';
 
 const EMPTY_FUNCTION = /^[\w$ ]*\(\)\s*(?:=>\s*)?(?:\{\s*\}|void 0|null)$/;
 const sourceOf = Function.prototype.toString;
 let isInstalled = false;
+const tracking = perRun(() => ({ hasBegun: false }));
+const isTracking = (): boolean => tracking().hasBegun;
 
+/** Begins to track the promises of the executing run, whose modules have been evaluated. */
 export function installPromiseHooks(): void {
-  if (isInstalled) return;
+  tracking().hasBegun = true;
+  if (!isInstalled) install(replace);
+}
+
+/** Prepares a context that is about to be frozen. The top level of each run still gets the native methods. */
+export const installSharedPromiseHooks = (): void =>
+  install((owner, key, wrap) => replaceWhile(isTracking, owner, key, wrap));
+
+function install(put: typeof replace): void {
   isInstalled = true;
   // `await` calls no method of a native promise, but it reads this property.
-  intercept(Promise.prototype, 'constructor', noteSubscription);
-  replace(Promise.prototype, 'then', () => then);
-  replace(Promise.prototype, 'finally', trackedFinally);
-  replace(Promise, 'resolve', trackedResolve);
-  replace(Promise, 'withResolvers', watchedResolvers);
+  intercept(Promise.prototype, 'constructor', (it) => isTracking() && noteSubscription(it));
+  put(Promise.prototype, 'then', () => then);
+  put(Promise.prototype, 'finally', trackedFinally);
+  put(Promise, 'resolve', trackedResolve);
+  put(Promise, 'withResolvers', watchedResolvers);
   for (const name of ['all', 'allSettled', 'race', 'any'])
-    replace(Promise, name, (native) => combinator(native, name === 'race' || name === 'any'));
+    put(Promise, name, (native) => combinator(native, name === 'race' || name === 'any'));
 }
 
 type Handler = (value: unknown) => unknown;

@@ -1,4 +1,5 @@
 /** The async context of the code, which follows it across `await`, `then` and timers. */
+import { perRun } from './run-state.ts';
 
 /** A function that the bundler has put beside a call, so that its stack frame has that position. */
 export type CallSite = <T>(act: () => T) => T;
@@ -16,30 +17,31 @@ export interface Scope {
 
 export const ROOT_SCOPE: Scope = { isShielded: false };
 
-let current = ROOT_SCOPE;
+const current = perRun(() => ({ scope: ROOT_SCOPE }));
 
-export const currentScope = (): Scope => current;
+export const currentScope = (): Scope => current().scope;
 
 /** Nothing leaves a scope at the end of a microtask, so whatever continues the code must enter its own. */
 export function enterScope(scope: Scope): void {
-  current = scope;
+  current().scope = scope;
 }
 
 export function inScope<T>(scope: Scope, act: () => T): T {
-  const outer = current;
-  current = scope;
+  const outer = currentScope();
+  enterScope(scope);
   try {
     return act();
   } finally {
-    current = outer;
+    enterScope(outer);
   }
 }
 
-export const shielded = <T>(act: () => T): T => inScope({ ...current, isShielded: true }, act);
+export const shielded = <T>(act: () => T): T =>
+  inScope({ ...currentScope(), isShielded: true }, act);
 
 /** Backs `AsyncLocalStorage`. */
 export const stores = {
-  get: (storage: object): unknown => current.stores?.get(storage),
+  get: (storage: object): unknown => currentScope().stores?.get(storage),
   run: <T>(storage: object, store: unknown, act: () => T): T =>
-    inScope({ ...current, stores: new Map(current.stores).set(storage, store) }, act),
+    inScope({ ...currentScope(), stores: new Map(currentScope().stores).set(storage, store) }, act),
 };

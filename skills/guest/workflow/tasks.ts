@@ -3,8 +3,9 @@
  * signal, and a failure that nothing awaits would go unnoticed. The promises stay native and get no
  * extra steps, so they settle in the order that JavaScript prescribes.
  */
-import { executingPromise } from './own-promises.ts';
-import { currentScope, enterScope } from './scope.ts';
+import { executingPromise, type OwnPromise } from './own-promises.ts';
+import { perRun } from './run-state.ts';
+import { currentScope, enterScope, ROOT_SCOPE, type Scope } from './scope.ts';
 
 /**
  * A `source` is settled by the runtime. A `function` is an async function or a combinator. The others come
@@ -18,28 +19,37 @@ type FailureListener = (task: Task, reason: unknown) => void;
 const NativePromise = Promise;
 const nativeThen = Promise.prototype.then;
 const withResolvers = Promise.withResolvers.bind(Promise);
-const tasks = new WeakMap<object, Task>();
-/** The promises without a subscriber that are not watched yet. */
-const unwatched = new Map<Task, Promise<unknown>>();
-/** The promises without a task that may have a subscriber. */
-const subscribed = new WeakSet<object>();
-let onFailure: FailureListener | undefined;
-let isWatchingAll = false;
-let quietDepth = 0;
+
+/** What the runtime knows about the promises of one run. */
+class Graph {
+  readonly tasks = new WeakMap<object, Task>();
+  /** The promises without a subscriber that are not watched yet. */
+  readonly unwatched = new Map<Task, Promise<unknown>>();
+  /** The promises without a task that may have a subscriber. */
+  readonly subscribed = new WeakSet<object>();
+  /** Stands for a subscriber about which nothing is known. */
+  readonly unknown = new Task('function', ROOT_SCOPE, null);
+  onFailure: FailureListener | undefined;
+  isWatchingAll = false;
+  quietDepth = 0;
+  subscriptions = 0;
+}
+
+const graph = perRun(() => new Graph());
+
+/** Returns a number that rises with every subscription. */
+export const subscriptionCount = (): number => graph().subscriptions;
 
 /** The bookkeeping of one promise. A rewritten async function has one for each call. */
 export class Task {
-  /** Rises with every subscription. */
-  static progress = 0;
-  /** Stands for a subscriber about which nothing is known. */
-  static readonly #unknown = new Task();
   readonly role: Role;
-  readonly creator = executingPromise();
+  /** The promise in whose executor the task began. */
+  readonly creator: OwnPromise | null;
   /** The promise has been in a race that is decided. */
   hasRaced = false;
   /** The code has not kept the promise, so it cannot await it later. */
   isDropped = false;
-  readonly scope = currentScope();
+  readonly scope: Scope;
   /** Undefined until the first subscriber. Only a race that has been decided leaves again. */
   #consumers: Set<Task> | undefined;
   /** The subscriptions that `awaits` has recorded, and that the language has yet to make. */
@@ -47,13 +57,19 @@ export class Task {
   /** The listeners for the next subscriber. */
   #listeners: (() => void)[] | undefined;
 
-  constructor(role: Role = 'function') {
+  constructor(
+    role: Role = 'function',
+    scope = currentScope(),
+    creator = executingPromise() ?? null,
+  ) {
     this.role = role;
+    this.scope = scope;
+    this.creator = creator;
   }
 
   /** Returns the task of a promise, unless the runtime itself is subscribing to it. */
   static of(value: unknown): Task | undefined {
-    return quietDepth > 0 ? undefined : tasks.get(value as object);
+    return graph().quietDepth > 0 ? undefined : graph().tasks.get(value as object);
   }
 
   get hasSubscriber(): boolean {
@@ -89,15 +105,15 @@ export class Task {
 
   /** Makes this the task of a promise. */
   returns<Result extends Promise<unknown>>(promise: Result): Result {
-    tasks.set(promise, this);
-    unwatched.set(this, promise);
-    if (isWatchingAll) watchFailures();
+    graph().tasks.set(promise, this);
+    graph().unwatched.set(this, promise);
+    if (graph().isWatchingAll) watchFailures();
     return promise;
   }
 
   /** Passes on a value that is about to be awaited, or returned as this task's result. */
   awaits<Value>(value: Value): Value {
-    const source = tasks.get(value as object);
+    const source = graph().tasks.get(value as object);
     if (!source) return value;
     source.addConsumer(this);
     source.#announced++;
@@ -111,7 +127,7 @@ export class Task {
   }
 
   /** Records a subscription, and returns false if `awaits` has announced it. */
-  subscribe(consumer: Task = Task.#unknown): boolean {
+  subscribe(consumer: Task = graph().unknown): boolean {
     const isNew = this.#announced === 0;
     if (isNew) this.addConsumer(consumer);
     else this.#announced--;
@@ -119,8 +135,8 @@ export class Task {
   }
 
   addConsumer(consumer: Task): void {
-    Task.progress++;
-    unwatched.delete(this);
+    graph().subscriptions++;
+    graph().unwatched.delete(this);
     this.#consumers ??= new Set();
     this.#consumers.add(consumer);
     for (const listener of this.#listeners?.splice(0) ?? []) listener();
@@ -148,34 +164,35 @@ export const rejected = (reason: unknown): Promise<never> =>
 
 /** Records that the language or a method may be subscribing to a promise. */
 export function noteSubscription(promise: unknown): void {
-  if (tasks.has(promise as object)) Task.of(promise)?.subscribe();
-  else if (promise instanceof NativePromise) subscribed.add(promise);
+  if (graph().tasks.has(promise as object)) Task.of(promise)?.subscribe();
+  else if (promise instanceof NativePromise) graph().subscribed.add(promise);
 }
 
 /** Passes on a value that the code ignores. */
 export function drop<Value>(value: Value): Value {
   // The results of `new Promise` and `Promise.reject` have no task yet.
-  if (value instanceof NativePromise && !tasks.has(value) && !subscribed.has(value))
-    // biome-ignore lint/nursery/noFloatingPromises: The task tracks the outcome of the promise.
-    new Task().returns(value);
-  const task = tasks.get(value as object);
+  if (value instanceof NativePromise && !graph().tasks.has(value) && !graph().subscribed.has(value))
+    void new Task().returns(value);
+  const task = graph().tasks.get(value as object);
   if (task) task.isDropped = true;
   return value;
 }
 
 /** Returns whether a promise may have been rejected unnoticed. A source waits for an input. */
 export const hasUnwatchedCode = (): boolean =>
-  unwatched.keys().some(({ role }) => role !== 'source');
+  graph()
+    .unwatched.keys()
+    .some(({ role }) => role !== 'source');
 
-export const isQuiet = (): boolean => quietDepth > 0;
+export const isQuiet = (): boolean => graph().quietDepth > 0;
 
 /** Subscriptions that `act` makes are not recorded. */
 export function quietly<T>(act: () => T): T {
-  quietDepth++;
+  graph().quietDepth++;
   try {
     return act();
   } finally {
-    quietDepth--;
+    graph().quietDepth--;
   }
 }
 
@@ -187,9 +204,9 @@ export const peek = (promise: unknown, onValue: Reaction, onError: Reaction): Pr
 
 /** Starts the bookkeeping for a run. */
 export function observeFailures(listener: FailureListener): void {
-  onFailure = listener;
-  isWatchingAll = false;
-  unwatched.clear();
+  graph().onFailure = listener;
+  graph().isWatchingAll = false;
+  graph().unwatched.clear();
 }
 
 /**
@@ -197,8 +214,8 @@ export function observeFailures(listener: FailureListener): void {
  * from its start would cost its async stack trace, which V8 builds only along single reactions.
  */
 export function watchFailures({ isFinal = false } = {}): void {
-  isWatchingAll ||= isFinal;
-  for (const [task, promise] of unwatched)
-    void peek(promise, undefined, (reason) => onFailure?.(task, reason));
-  unwatched.clear();
+  graph().isWatchingAll ||= isFinal;
+  for (const [task, promise] of graph().unwatched)
+    void peek(promise, undefined, (reason) => graph().onFailure?.(task, reason));
+  graph().unwatched.clear();
 }

@@ -1,4 +1,4 @@
-/** Builds two releases of the model's workflows. They differ in their output and in their limits. */
+/** Builds two releases of the model's workflows. They differ in their output and in their limits, and the second has `reuseContext`. */
 import fs from 'node:fs';
 import type { WorkflowSandbox } from '../../../actors/index.ts';
 import { type SkillPackage, valueIn } from '../../../contracts/index.ts';
@@ -6,6 +6,7 @@ import { loadSkillPackage, packageOf } from '../../../skills/index.ts';
 import { workflowFiles } from '../../support/workflows.ts';
 import { ReusedContexts } from '../workflows/reused-contexts.ts';
 import { SUBSCRIBER } from './scenario.ts';
+import { SharedContexts } from './shared-contexts.ts';
 import { buildSubscribers, SUBSCRIBER_SOURCE, type Subscribers } from './subscribers.ts';
 
 export const RELEASES = [1, 2];
@@ -68,7 +69,7 @@ export interface Releases {
 
 export async function buildReleases(): Promise<Releases> {
   const files = workflowFiles();
-  const built = new Map<string, ReusedContexts>();
+  const built = new Map<string, ReusedContexts | SharedContexts>();
   try {
     files.write(
       'interpreter.ts',
@@ -76,7 +77,11 @@ export async function buildReleases(): Promise<Releases> {
     );
     for (const release of RELEASES) {
       const file = files.write(`release-${release}.ts`, sourceOf(release));
-      built.set(`${release}.0.0`, new ReusedContexts(valueIn(await loadSkillPackage(file))));
+      const skill = valueIn(await loadSkillPackage(file));
+      built.set(
+        `${release}.0.0`,
+        release === 1 ? new ReusedContexts(skill) : await SharedContexts.of(skill, file),
+      );
     }
     const subscriber = files.write('subscriber.ts', SUBSCRIBER_SOURCE);
     built.set(SUBSCRIBER, new ReusedContexts(valueIn(await loadSkillPackage(subscriber))));

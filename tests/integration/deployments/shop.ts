@@ -23,8 +23,8 @@ export function folderWith(files: FileTree = {}): string {
   return folder;
 }
 
-export const built = async (folder: string) =>
-  valueIn(await valueIn(await scanDeployment(folder)).build());
+export const built = async (folder: string, settings = {}) =>
+  valueIn(await valueIn(await scanDeployment(folder, settings)).build());
 
 /** Returns a new folder whose code answers with the name of its release. */
 export const shop = (release: string): string =>

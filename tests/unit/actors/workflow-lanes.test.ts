@@ -193,3 +193,32 @@ it('the host of a deployment has room for the limits of its calls', async () => 
   const [{ skill, resources }] = await deployedCalls([10]);
   expect(resourcesOf(skill.manifest)).toEqual(resources);
 });
+
+it.each([
+  ['share a context apart from those that do not', true, [true, undefined, true], 2, 0],
+  [
+    'get fresh contexts and one warning if the node forbids sharing',
+    false,
+    [undefined, undefined, undefined],
+    1,
+    1,
+  ],
+])('runs with reuseContext %s', async (_, sharesHosts, flags, lanes, warnings) => {
+  const [calls, lines] = [[], []];
+  const ask = async (_pool, _type, call) => {
+    calls.push(call);
+    const result = success([{ commands: [], logs: [], status: '' }]);
+    return { kind: 'answered', value: { result, usage: NO_USAGE } };
+  };
+  const log = { warn: (line) => lines.push(line) };
+  const system = { clock: simulatedTime().clock, timers, ask, log };
+  const sandbox = new WorkflowLanes(system, {}, { sharesHosts });
+  const { skill, tenant, resources } = runRequest('source');
+  for (const reusesContext of [true, false, true]) {
+    const program = { skill, tenant, contract: { resources, grants: {} }, reusesContext };
+    await sandbox.open(program).activate({ from: 0, inputs: [] });
+  }
+  expect(calls.map(({ input }) => input.reusesContext)).toEqual(flags);
+  expect(new Set(calls.map(({ lane }) => lane)).size).toBe(lanes);
+  expect(lines).toEqual(Array(warnings).fill(expect.stringContaining('reuseContext')));
+});

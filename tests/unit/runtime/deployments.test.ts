@@ -16,7 +16,7 @@ import { manifestOf } from '../../support/packages.ts';
 const tenant = 'acme';
 const ignore = (): void => undefined;
 
-function cluster() {
+function cluster({ isStrict = false } = {}) {
   const facts = {
     nowMs: 0,
     replicas: [] as string[],
@@ -38,6 +38,7 @@ function cluster() {
     deliveriesOf: async () => facts.deliveries,
     schedulesOf: async () => [],
     isInCluster: false,
+    isStrict,
     audit: async () => undefined,
     replicas: () => facts.replicas.map((version) => ({ tenant, deployment: `shop@${version}` })),
     search: async (_, id, { isOpen }) => {
@@ -50,7 +51,13 @@ function cluster() {
       success({
         definitions: [
           { manifest: { ...manifestOf('cart', '1.0.0'), actor: { messages: {} } }, source: 0 },
-          { manifest: { ...manifestOf('thank', '1.0.0'), workflow: { on: ['paid'] } }, source: 0 },
+          {
+            manifest: {
+              ...manifestOf('thank', '1.0.0'),
+              workflow: { on: ['paid'], reuseContext: code === 'sharing' || undefined },
+            },
+            source: 0,
+          },
         ],
         sources: [code],
       }),
@@ -267,6 +274,24 @@ test('a ramp, a withdrawal or a lock waits for the end of an upgrade, and a roll
   for (const request of [{ share: 0.5 }, { withdraws: true }, { isLocked: true }])
     expect((await operate('v1', request)).error.message).toContain('skein upgrade finalize');
   expect(valueIn(await operate('v1')).current).toBe('v1');
+});
+
+test('a version with reuseContext waits for the end of an upgrade', async () => {
+  const { facts, upload, versions } = cluster();
+  facts.format = 5;
+  expect((await upload('sharing')).error.message).toMatch(/reuseContext.*skein upgrade finalize/);
+  expect(await versions()).toBeUndefined();
+  facts.format = 6;
+  expect(valueIn(await upload('sharing')).current).toBe('sharing');
+});
+
+test('a node at the sandbox level strict refuses a version with reuseContext, and takes others', async () => {
+  const { upload } = cluster({ isStrict: true });
+  expect((await upload('sharing')).error).toMatchObject({
+    code: 'DEPLOYMENT_REFUSED',
+    message: expect.stringContaining('reuseContext is not available at the sandbox level strict'),
+  });
+  expect(valueIn(await upload('v1')).current).toBe('v1');
 });
 
 test('a withdrawal does not bring back a version that was rolled back', async () => {

@@ -11,6 +11,9 @@ import { next, type Order, requestsOf, type Workload, writeWorkflows } from './w
 const PLAIN: Workload = { types: 1, rows: 0, validates: false };
 const loadApp = (): Promise<typeof import('../../../../entry/app.ts')> => import(APP);
 
+/** An earlier release, which `--against` adds, refuses the option even if it is false. */
+const settingsOf = ({ reuseContext }: Workload) => reuseContext && { reuseContext };
+
 const embedded =
   (workload: Workload): Start =>
   async (cleanup) => {
@@ -20,7 +23,8 @@ const embedded =
     const http = { port: 0, ownKey: key };
     const node = await startNode({ dataDir: join(folder, 'data'), tools: { next }, http });
     cleanup.defer(() => node.close());
-    cleanup.use(await (await loadApp()).connect({ url: node.httpUrl ?? '', key, workflows }));
+    const options = { url: node.httpUrl ?? '', key, workflows, ...settingsOf(workload) };
+    cleanup.use(await (await loadApp()).connect(options));
     const request = requestsOf(workload);
     return async () => {
       const [skill, input] = request();
@@ -36,7 +40,12 @@ export const overHttp =
   async (cleanup) => {
     const workflows = join(temporaryFolder(cleanup), 'workflows');
     writeWorkflows(workflows, workload);
-    const options = { ...(await prepare(cleanup, {})), workflows, tools: { next } };
+    const options = {
+      ...(await prepare(cleanup, {})),
+      workflows,
+      tools: { next },
+      ...settingsOf(workload),
+    };
     const app = cleanup.use(await (await loadApp()).connect(options));
     const request = requestsOf(workload);
     return async () => (await app.start(...request())).result();

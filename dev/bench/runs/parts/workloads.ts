@@ -9,6 +9,8 @@ export interface Workload {
   readonly rows: number;
   /** The workflow validates its input with zod. */
   readonly validates: boolean;
+  /** Skein deploys the workflows with this option. */
+  readonly reuseContext?: true;
 }
 
 export interface Order {

@@ -1,0 +1,100 @@
+/** How `reuseContext` gets from each kind of deploy to the runs of a version. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { connect } from '../../../entry/app.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
+import { FULL } from '../../support/tiers.ts';
+import { ACTOR, folderWith, removeFolders, WORKFLOW } from './shop.ts';
+
+/** The workflow reports whether its context was frozen before and after a signal, which it awaits on request. */
+const filesOf = (name: string) => ({
+  [`${name}.ts`]: `${WORKFLOW}let runs = 0;
+export default workflow('${name}', async (ctx, order) => {
+  if (order === 'patch') Array.prototype.last = () => 1;
+  if (order === 'wait') await ctx.signal('go');
+  return { isFrozen: Object.isFrozen(Math), runs: ++runs };
+});`,
+});
+const SHARED = { isFrozen: true, runs: 1 };
+const FRESH = { isFrozen: false, runs: 1 };
+
+const dataDir = folderWith();
+const node = { control: true, log: { level: 'error' } };
+let app: Awaited<ReturnType<typeof connect>>;
+const skein = (...args: string[]) => skeinInProcess(['workflows', ...args], dataDir);
+const resultOf = async (name: string, input: unknown = null) =>
+  (await app.start(name, input)).result();
+
+vi.setConfig({ testTimeout: 60_000 });
+beforeAll(async () => {
+  const workflows = folderWith({ ...filesOf('first'), ...filesOf('second') });
+  app = await connect({ dataDir, node, workflows, reuseContext: true });
+}, 60_000);
+afterAll(async () => {
+  await app.close();
+  removeFolders();
+});
+
+test('the runs of all files share a frozen context, and each has its own modules', async () => {
+  const names = ['first', 'second', 'first', 'second'];
+  expect(await Promise.all(names.map((name) => resultOf(name)))).toEqual(names.map(() => SHARED));
+  expect((await app.deployments.list())[0].versions).toMatchObject([{ reuseContext: true }]);
+  expect((await skein('deployments', 'shop')).stdout).toContain('Its runs share a context.');
+});
+
+test('a run that patches a built-in fails with its line and the name of the option', async () => {
+  const run = await app.start('first', 'patch');
+  await expect(run.result()).rejects.toThrow(/last.*reuseContext freezes/s);
+  const { stdout, stderr } = await skeinInProcess(['runs', run.id], dataDir);
+  expect(stdout + stderr).toContain('first.ts:4');
+});
+
+test('the option gives another version of the same files, and open runs keep their own', async () => {
+  const code = { name: 'files', files: filesOf('third') };
+  const plain = await app.deploy(code);
+  const before = await app.start('third', 'wait');
+  const sharing = await app.deploy(code, { reuseContext: true });
+  expect(sharing.version).not.toBe(plain.version);
+  const after = await app.start('third', 'wait');
+  await app.deployments.rollBack('files', plain.version);
+  for (const run of [before, after]) await run.signal('go');
+  expect([await before.result(), await after.result()]).toEqual([FRESH, SHARED]);
+});
+
+test(
+  'a packed file carries the option, and cannot be deployed with the other setting',
+  FULL,
+  async () => {
+    const folder = folderWith(filesOf('fourth'));
+    const [plain, sharing] = ['plain.json', 'sharing.json'].map((name) => join(folderWith(), name));
+    await skein('pack', folder, '--out', plain);
+    await skein('pack', folder, '--out', sharing, '--reuse-context');
+    const refused = await skein('deploy', plain, '--name', 'packed', '--reuse-context');
+    expect(refused.stderr.replace(/\s+/g, ' ')).toContain('built without it');
+    await skein('deploy', sharing, '--name', 'packed');
+    expect(await resultOf('fourth')).toEqual(SHARED);
+    const built = { ...JSON.parse(readFileSync(sharing, 'utf8')), name: 'packed' };
+    await expect(app.deploy(built, { reuseContext: false })).rejects.toThrow('built with it');
+    await skein('deploy', folder, '--name', 'packed');
+    expect(await resultOf('fourth')).toEqual(FRESH);
+    await skein('deploy', folder, '--name', 'packed', '--reuse-context');
+    expect(await resultOf('fourth')).toEqual(SHARED);
+  },
+);
+
+test('a deployment without workflows refuses the option', async () => {
+  const cart = `${ACTOR}export const cart = defineDurableActor({ kind: 'cart', methods: { add: () => 1 } });`;
+  const deployed = app.deploy(
+    { name: 'actors', files: { 'cart.ts': cart } },
+    { reuseContext: true },
+  );
+  await expect(deployed).rejects.toThrow('reuseContext applies only to workflows');
+});
+
+test.each([
+  [{ reuseContext: 'yes', workflows: '.' }, 'true or false'],
+  [{ reuseContext: true }, 'no `workflows`'],
+])('connect refuses %j', async (options, reason) => {
+  await expect(connect({ dataDir, ...options })).rejects.toThrow(reason);
+});
