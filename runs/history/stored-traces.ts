@@ -21,6 +21,7 @@ import type { JournalReader } from '../../store/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { readRun } from './load-run.ts';
 import { OpenTraces } from './open-traces.ts';
+import { withoutRoutineSpans } from './routine-spans.ts';
 import type { RunTable } from './run-table.ts';
 import { spansOfRun } from './run-trace.ts';
 
@@ -52,6 +53,8 @@ export interface StoredTracesParts {
   readonly log: Log;
   /** Set if traces are exported. */
   readonly exportClock?: Clock | undefined;
+  /** Also stores the short turns of runs' own actors, because the runtime's spans are exported. */
+  readonly keepsRoutineSpans?: boolean | undefined;
   /** Also stores spans with their run in the cluster. It is not waited for, because the cluster may be unreachable. */
   readonly share?: ((runId: RunId, spans: readonly JournalEvent[]) => void) | undefined;
   /**
@@ -147,8 +150,9 @@ export class StoredTraces {
     { isOver, runId, progressedMs }: Due,
     all: readonly SpanRecord[],
   ): Promise<void> {
-    const { journal, log, share } = this.#parts;
-    const spans = all.filter(({ attributes }) => !attributes['skein.open']);
+    const { journal, log, share, keepsRoutineSpans } = this.#parts;
+    const ended = all.filter(({ attributes }) => !attributes['skein.open']);
+    const spans = keepsRoutineSpans ? ended : withoutRoutineSpans(ended);
     const events: JournalEvent[] = Array.from(
       { length: Math.ceil(spans.length / EVENT_SPANS) },
       (_, at) => ({

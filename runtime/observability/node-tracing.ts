@@ -35,7 +35,12 @@ export interface NodeTracing extends TracingApi {
 }
 
 export function openTracing(
-  { options: { dataDir }, ports: { clock, timers }, main, opened }: NodeBase,
+  {
+    options: { dataDir, exportSpans = 'application' },
+    ports: { clock, timers },
+    main,
+    opened,
+  }: NodeBase,
   { members, journal, index, shared, searchRuns }: NodeTracingParts,
 ): NodeTracing {
   const { system, spans: live } = main;
@@ -70,6 +75,7 @@ export function openTracing(
     collect: traces.collect,
     share: shared && ((run, spans) => void shared.addSpans(run, spans)),
     exportClock: exported && clock,
+    keepsRoutineSpans: exported && exportSpans !== 'application',
   });
   return {
     trace: traces.trace,

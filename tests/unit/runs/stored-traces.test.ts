@@ -22,7 +22,7 @@ const span = (at: number): SpanRecord => ({
   error: at === 7 ? 'refused' : null,
 });
 
-function setUp(spans: readonly SpanRecord[]) {
+function setUp(spans: readonly SpanRecord[], more = {}) {
   const time = simulatedTime();
   const journal = memoryJournal(time);
   const index = new RunIndex(journal, time.timers);
@@ -36,6 +36,7 @@ function setUp(spans: readonly SpanRecord[]) {
     timers: time.timers,
     log: recordingLog().log,
     collect,
+    ...more,
   });
   return { time, journal, index, traces, collected: () => collected };
 }
@@ -80,3 +81,33 @@ it('finds a trace by run ID too, with the stored spans after the derived ones', 
   }
   expect(await traceIn(journal, index, 'd'.repeat(32))).toEqual([]);
 });
+
+it.each([
+  [false, ['ask start', 'parent', 'child', 'slow', 'failed', 'of a skill']],
+  [true, ['ask start', 'parent', 'short', 'child', 'slow', 'failed', 'of a skill']],
+])(
+  "stores the short turns of a run's actor only if asked to (%s), or if other spans need them",
+  async (keepsRoutineSpans, kept) => {
+    const ofRun = (name, parentSpanId, more = {}) => ({
+      ...span(1),
+      name,
+      spanId: name,
+      parentSpanId,
+      attributes: { 'skein.actor': 'skein://n-1/main/root/skein-node/runs/run-0123.4' },
+      ...more,
+    });
+    const spans = [
+      ofRun('ask start', null, { endMs: 5_000 }),
+      ofRun('parent', 'ask start'),
+      ofRun('short', 'parent'),
+      ofRun('child', 'parent', { attributes: {} }),
+      ofRun('slow', null, { endMs: 12 }),
+      ofRun('failed', null, { error: 'refused' }),
+      { ...span(1), name: 'of a skill' },
+    ];
+    const { journal, index, traces } = setUp(spans, { keepsRoutineSpans });
+    traces.add(id, true);
+    await traces.settle();
+    expect((await traceIn(journal, index, id)).map(({ name }) => name)).toEqual(kept);
+  },
+);
