@@ -1,6 +1,7 @@
 /** Opens the node's journal and key-value store: on disk in the data directory, or in memory. */
 import { join } from 'node:path';
 import {
+  AUDIT_STREAM,
   DATA_FORMAT,
   failure,
   type Journal,
@@ -39,6 +40,9 @@ import { upcasting } from './formats/upcast.ts';
 
 /** From this data format on, databases can shrink. */
 const SHRINKING_FORMAT = 5;
+/** From this data format on, the journal compresses what each run adds: its history, its trace and its audit records. */
+const PACKING_FORMAT = 6;
+const PACKED_STREAMS = ['run/', 'trace/', AUDIT_STREAM];
 
 /** The durable stores of a node. */
 export interface Stores {
@@ -117,6 +121,7 @@ async function openFiles(dataDir: string, ports: Ports, recover: boolean): Promi
   setEarlierLayout(dataDir, format < SHRINKING_FORMAT);
   const journal = await openSqliteJournal({
     format: () => format,
+    packing: { prefixes: PACKED_STREAMS, isAllowed: () => format >= PACKING_FORMAT },
     file,
     clock,
     timers,

@@ -23,8 +23,10 @@ export interface StoredRow {
   readonly sequence: unknown;
   readonly event: unknown;
   readonly hash: unknown;
-  /** This process has just written the row, and has not read it from storage. */
-  readonly isFromMemory?: true;
+  /** The hash is known to match, because this process has just computed it. */
+  readonly isVerified?: true;
+  /** Why the storage could not decode the event. */
+  readonly damage?: string;
 }
 
 /** Describes corruption. `sequence` is the first event that cannot be trusted. */
@@ -104,9 +106,10 @@ const HEAD_MISMATCH = "the event's hash does not match the head record";
  * invalid.
  */
 function verifyRow(row: StoredRow, previousHash: string): RecordedEvent | string {
+  if (row.damage !== undefined) return row.damage;
   if (typeof row.event !== 'string' || typeof row.hash !== 'string')
     return "the row's columns have the wrong type";
-  if (!row.isFromMemory && linkHash(previousHash, row.event) !== row.hash)
+  if (!row.isVerified && linkHash(previousHash, row.event) !== row.hash)
     return "the event's hash does not match its content";
   const event = recordedEvent(row.event, row.hash);
   return event.sequence === row.sequence

@@ -17,7 +17,9 @@ import {
 import { chainVerifier, type Damage } from './chain-verifier.ts';
 import { type ChainHead, GENESIS } from './hash-chain.ts';
 import { createHeadFile, readHeadFile } from './head-file.ts';
-import { eventsAfter, INSERT_EVENT, JOURNAL_SCHEMA, WRITE_HEAD } from './journal-file.ts';
+import { INSERT_EVENT, WRITE_HEAD } from './journal-file.ts';
+import { JOURNAL_SCHEMA } from './journal-schema.ts';
+import { RowReader } from './row-reader.ts';
 import { StreamIndex } from './stream-index.ts';
 
 /**
@@ -94,7 +96,7 @@ function copyEvents(from: string, to: DatabaseSync, count: number): ChainHead {
   using source = openReadOnly(from);
   const insert = to.prepare(INSERT_EVENT);
   const verifier = chainVerifier(new StreamIndex(), []);
-  for (const row of eventsAfter(source)(0)) {
+  for (const row of new RowReader(source).rowsAfter(0)) {
     const damage = verifier.accept(row);
     invariant(!damage, 'events that were just verified still verify');
     insert.run(row.sequence as number, row.event as string, row.hash as string);

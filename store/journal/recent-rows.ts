@@ -30,7 +30,7 @@ export class RecentRows implements Rows {
   }
 
   add(sequence: number, event: string, hash: string, previousHash: string): void {
-    this.#rows.push({ sequence, event, hash, previousHash, isFromMemory: true });
+    this.#rows.push({ sequence, event, hash, previousHash, isVerified: true });
     this.#characters += event.length;
     if (this.#characters > CHARACTERS_MAX) this.#dropOldest(Math.ceil(this.#rows.length / 4));
     this.#expiry ??= this.#expireLater(sequence);

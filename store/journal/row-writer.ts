@@ -1,67 +1,102 @@
 /**
- * Inserts and deletes journal rows.
+ * Inserts journal rows.
  *
- * Events are inserted 50 at a time, which makes a full transaction 10% faster than one SQLite call
- * per row. Rows are buffered until the batch is full or `flush` is called, as it is before every
+ * Rows are inserted 50 at a time, which makes a full transaction 10% faster than one SQLite call
+ * per row. They are buffered until the batch is full or `flush` is called, as it is before every
  * commit.
  */
-import type { DatabaseSync } from 'node:sqlite';
-import { tombstoneStart, tombstoneText } from './event-codec.ts';
+import type { DatabaseSync, StatementSync } from 'node:sqlite';
+import { isTrimmable } from '../../contracts/index.ts';
+import { streamOf } from './event-codec.ts';
+import { PACK_LENGTH, PACK_TEXT, pack } from './event-packs.ts';
 import { INSERT_EVENT } from './journal-file.ts';
+import { PACKED_SCHEMA, upgradeSchema } from './journal-schema.ts';
 
 const ROWS = 50;
 const COLUMNS = 3;
 
-export interface RowWriter {
-  readonly add: (sequence: number, text: string, hash: string) => void;
-  readonly flush: () => void;
-  /** Drops the buffered rows after a rollback. */
-  readonly discard: () => void;
+/** Selects the events that are stored in packs. */
+export interface Packing {
+  /** The beginnings of the names of their streams. */
+  readonly prefixes: readonly string[];
+  /** Returns false while an earlier release must be able to open the journal. */
+  readonly isAllowed: () => boolean;
+}
+
+/** The events of a pack that may still grow, with the sequence and the hash of the last. */
+interface OpenPack {
+  readonly stream: string;
+  readonly texts: string[];
+  length: number;
+  sequence: number;
+  hash: string;
 }
 
 /** Every method throws SQLite errors, after which the transaction must be rolled back. */
-export function rowWriter(database: DatabaseSync): RowWriter {
-  const insertOne = database.prepare(INSERT_EVENT);
-  const insertMany = database.prepare(INSERT_EVENT + ', (?, ?, ?)'.repeat(ROWS - 1));
-  let waiting: (number | string)[] = [];
+export class RowWriter {
+  readonly #database: DatabaseSync;
+  readonly #packing: Packing | undefined;
+  readonly #insertOne: StatementSync;
+  readonly #insertMany: StatementSync;
+  /** Set once packs are allowed. */
+  #insertPack: StatementSync | undefined;
+  #waiting: (number | string)[] = [];
+  #pack: OpenPack | undefined;
 
-  return {
-    add: (sequence, text, hash) => {
-      waiting.push(sequence, text, hash);
-      if (waiting.length < ROWS * COLUMNS) return;
-      insertMany.run(...waiting);
-      waiting = [];
-    },
-    flush: () => {
-      for (let at = 0; at < waiting.length; at += COLUMNS)
-        insertOne.run(...waiting.slice(at, at + COLUMNS));
-      waiting = [];
-    },
-    discard: () => {
-      waiting = [];
-    },
-  };
-}
+  constructor(database: DatabaseSync, packing: Packing | undefined) {
+    this.#database = database;
+    this.#packing = packing;
+    this.#insertOne = database.prepare(INSERT_EVENT);
+    this.#insertMany = database.prepare(INSERT_EVENT + ', (?, ?, ?)'.repeat(ROWS - 1));
+  }
 
-/**
- * Returns a function that deletes events. Adjacent deleted events share one tombstone row. It
- * throws SQLite errors, after which the transaction must be rolled back.
- */
-export function rowEraser(database: DatabaseSync): (sequences: readonly number[]) => void {
-  const select = 'SELECT sequence, substr(event, 1, 17) AS event FROM events WHERE sequence';
-  const at = database.prepare(`${select} = ?`);
-  const after = database.prepare(`${select} > ? ORDER BY sequence LIMIT 1`);
-  const remove = database.prepare('DELETE FROM events WHERE sequence = ?');
-  const change = database.prepare('UPDATE events SET event = ? WHERE sequence = ?');
-  return (sequences) => {
-    for (const sequence of sequences) {
-      const before = tombstoneStart(at.get(sequence - 1)?.event);
-      if (before !== undefined) remove.run(sequence - 1);
-      const next = after.get(sequence);
-      const isJoined = tombstoneStart(next?.event) === sequence + 1;
-      if (isJoined) remove.run(sequence);
-      const last = isJoined ? Number(next?.sequence) : sequence;
-      change.run(tombstoneText(before ?? sequence), last);
-    }
-  };
+  /** Must be called before each transaction, because the first one that may have packs needs their table. */
+  prepare(): void {
+    if (this.#insertPack || !this.#packing?.isAllowed()) return;
+    upgradeSchema(this.#database, PACKED_SCHEMA);
+    this.#insertPack = this.#database.prepare('INSERT INTO packs VALUES (?, ?)');
+  }
+
+  add(sequence: number, text: string, hash: string): void {
+    const stream = this.#insertPack && streamOf(text);
+    if (stream !== this.#pack?.stream) this.#closePack();
+    if (!stream || !this.#packing?.prefixes.some((prefix) => stream.startsWith(prefix)))
+      return this.#addRow(sequence, text, hash);
+    this.#pack ??= { stream, texts: [], length: 0, sequence, hash };
+    const open = this.#pack;
+    open.texts.push(text);
+    open.length += text.length;
+    open.sequence = sequence;
+    open.hash = hash;
+    // A trim can end at any event of its stream, and a pack is only deleted as a whole.
+    if (open.length >= PACK_LENGTH || isTrimmable(stream)) this.#closePack();
+  }
+
+  flush(): void {
+    this.#closePack();
+    for (let at = 0; at < this.#waiting.length; at += COLUMNS)
+      this.#insertOne.run(...this.#waiting.slice(at, at + COLUMNS));
+    this.#waiting = [];
+  }
+
+  /** Drops the buffered rows after a rollback. */
+  discard(): void {
+    this.#waiting = [];
+    this.#pack = undefined;
+  }
+
+  #closePack(): void {
+    if (!this.#pack) return;
+    const { sequence, texts, hash } = this.#pack;
+    this.#pack = undefined;
+    this.#insertPack?.run(sequence, pack(texts));
+    this.#addRow(sequence, PACK_TEXT, hash);
+  }
+
+  #addRow(sequence: number, text: string, hash: string): void {
+    this.#waiting.push(sequence, text, hash);
+    if (this.#waiting.length < ROWS * COLUMNS) return;
+    this.#insertMany.run(...this.#waiting);
+    this.#waiting = [];
+  }
 }

@@ -34,17 +34,13 @@ import type { EventStore } from './event-store.ts';
 import type { ChainHead } from './hash-chain.ts';
 import { type HeadFile, openHeadFile } from './head-file.ts';
 import type { IntegrityResult } from './integrity-check.ts';
-import {
-  checkJournalFile,
-  eventsAfter,
-  linkedRowAt,
-  readHeadRow,
-  upgradeSchema,
-  WRITE_HEAD,
-} from './journal-file.ts';
+import { checkJournalFile, readHeadRow, WRITE_HEAD } from './journal-file.ts';
 import { createIfMissing, keepPrefix, padIfTruncated, removeCopy } from './journal-recovery.ts';
+import { upgradeSchema } from './journal-schema.ts';
 import { openPersistedIndex } from './persisted-index.ts';
-import { rowEraser, rowWriter } from './row-writer.ts';
+import { rowEraser } from './row-eraser.ts';
+import { RowReader } from './row-reader.ts';
+import { type Packing, RowWriter } from './row-writer.ts';
 import type { StreamIndex } from './stream-index.ts';
 
 export interface SqliteJournalOptions {
@@ -61,6 +57,8 @@ export interface SqliteJournalOptions {
   readonly recentEvents?: number;
   /** Returns the data format with which new events are marked. Default: the current one. */
   readonly format?: (() => number) | undefined;
+  /** Selects the events that are stored compressed. Default: none. */
+  readonly packing?: Packing | undefined;
 }
 
 /** A journal stored in SQLite. */
@@ -120,7 +118,7 @@ function startJournal(
     if (head === 'damaged' || head.hash !== verified.head.hash)
       throw new Error('another process wrote to the journal while it was being opened');
     upgradeSchema(database);
-    const store = sqliteEventStore(database, options.file, openHeadFile(options.file));
+    const store = sqliteEventStore(database, options, openHeadFile(options.file));
     const { head: end, index } = verified;
     if (index.isComplete) store.persistedIndex?.clear();
     return durableJournal(
@@ -140,8 +138,14 @@ function startJournal(
 }
 
 /** Stores the rows and the head in one database, and a copy of the head in the head file. */
-function sqliteEventStore(database: DatabaseSync, file: string, headFile: HeadFile): EventStore {
-  const rows = rowWriter(database);
+function sqliteEventStore(
+  database: DatabaseSync,
+  { file, packing }: SqliteJournalOptions,
+  headFile: HeadFile,
+): EventStore {
+  const rows = new RowWriter(database, packing);
+  const reader = new RowReader(database);
+  const erase = rowEraser(database);
   const { begin, commit, rollback } = sqliteTransactions(database);
   const log = writeAheadLog(file);
   // Commits only write to the log. `flush` fsyncs it.
@@ -150,8 +154,11 @@ function sqliteEventStore(database: DatabaseSync, file: string, headFile: HeadFi
   return {
     file,
     isOpen: () => database.isOpen,
-    begin,
-    add: rows.add,
+    begin: () => {
+      rows.prepare();
+      begin();
+    },
+    add: (sequence, text, hash) => rows.add(sequence, text, hash),
     writeHead: ({ count, hash }) => {
       rows.flush();
       writeHead.run(count, hash);
@@ -160,13 +167,17 @@ function sqliteEventStore(database: DatabaseSync, file: string, headFile: HeadFi
     flush: log.flush,
     rollback: (thrown) => {
       rows.discard();
+      reader.clear();
       return rollback(thrown);
     },
-    rowAt: linkedRowAt(database),
-    rowsAfter: eventsAfter(database),
+    rowAt: reader.rowAt,
+    rowsAfter: reader.rowsAfter,
     headRow: () => readHeadRow(database),
     persistedIndex: openPersistedIndex(database),
-    forget: rowEraser(database),
+    forget: (sequences) => {
+      reader.clear();
+      erase(sequences);
+    },
     bytes: () => sizeOf(database).used,
     noteHead: headFile.write,
     close: () => {

@@ -4,8 +4,9 @@ import { failure, type Result, success, type Timers } from '../../contracts/inde
 import { openInPlace } from '../sqlite/database-file.ts';
 import { isBusy, openFailure, unavailable } from '../sqlite/errors.ts';
 import { type JournalReader, journalReader } from './durable-journal.ts';
-import { checkJournalFile, eventsAfter, linkedRowAt } from './journal-file.ts';
+import { checkJournalFile } from './journal-file.ts';
 import { openPersistedIndex } from './persisted-index.ts';
+import { RowReader } from './row-reader.ts';
 
 export interface StoppedJournal extends JournalReader {
   readonly close: () => void;
@@ -33,12 +34,8 @@ export async function openStoppedJournal(
     }
     const database = openInPlace(file);
     const { index } = integrity;
-    const store = {
-      file,
-      isOpen: () => database.isOpen,
-      rowAt: linkedRowAt(database),
-      rowsAfter: eventsAfter(database),
-    };
+    const { rowAt, rowsAfter } = new RowReader(database);
+    const store = { file, isOpen: () => database.isOpen, rowAt, rowsAfter };
     return success({
       ...journalReader(store, index.isComplete ? index : index.over(openPersistedIndex(database))),
       close: () => {

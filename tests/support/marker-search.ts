@@ -8,6 +8,7 @@ import { join, relative } from 'node:path';
 import { brotliDecompressSync, constants, inflateRawSync, zstdDecompressSync } from 'node:zlib';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { realPorts } from '../../host/index.ts';
+import { PACK_DICTIONARY } from '../../store/journal/pack-dictionary.ts';
 import { SealedValues } from '../../store/state/sealed-values.ts';
 import { dialTest } from './jetstream.ts';
 import { startTestNats } from './nats.ts';
@@ -28,6 +29,7 @@ function attempt(decode: () => Buffer): Buffer[] {
 
 /** Returns what some bytes may encode. Data that is cut off is decoded as far as it goes. */
 function* decodings(bytes: Buffer, text: string): Generator<Buffer> {
+  yield* packsIn(bytes);
   const zstdAt = bytes.subarray(0, 16).indexOf(ZSTD_MAGIC);
   if (zstdAt >= 0)
     yield* attempt(() =>
@@ -39,6 +41,13 @@ function* decodings(bytes: Buffer, text: string): Generator<Buffer> {
   );
   for (const [base64] of text.matchAll(/(?<=[",])[A-Za-z0-9+/]{100,}/g))
     yield Buffer.from(base64, 'base64');
+}
+
+/** Returns the packs of journal events that begin anywhere in some bytes, such as in the free pages of a database. */
+function* packsIn(bytes: Buffer): Generator<Buffer> {
+  const options = { dictionary: PACK_DICTIONARY, finishFlush: constants.ZSTD_e_flush };
+  for (let at = bytes.indexOf(ZSTD_MAGIC); at >= 0; at = bytes.indexOf(ZSTD_MAGIC, at + 1))
+    yield* attempt(() => zstdDecompressSync(bytes.subarray(at), options));
 }
 
 function* markersIn(bytes: Buffer, markers: readonly string[], depth = 0): Generator<string> {

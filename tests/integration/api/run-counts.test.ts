@@ -10,6 +10,7 @@ import { connect } from '../../../entry/app.ts';
 import { SkeinClient } from '../../../entry/client.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
+import { unpack } from '../../../store/journal/event-packs.ts';
 import { WRITE_HEAD } from '../../../store/journal/journal-file.ts';
 import { http } from '../../support/node-interfaces.ts';
 import { dataDir } from '../../support/skein-command.ts';
@@ -90,7 +91,7 @@ it('commits at most twice for a run, and twice for each call', async () => {
     const { run } = StatementSync.prototype;
     let [commits, hasRunEvent] = [0, false];
     using _ = vi.spyOn(StatementSync.prototype, 'run').mockImplementation(function (...values) {
-      hasRunEvent ||= values.some((value) => String(value).includes('"stream":"run/'));
+      hasRunEvent ||= values.some((value) => unpack(value)?.[0].includes('"stream":"run/'));
       if (hasRunEvent && this.sourceSQL === WRITE_HEAD)
         [commits, hasRunEvent] = [commits + 1, false];
       return run.apply(this, values);
