@@ -75,6 +75,7 @@ export { PRESENCE_PREFIX, Presence } from './membership/presence.ts';
 export { runGossipThread } from './membership/run-gossip-thread.ts';
 export { statementSignerOf } from './membership/statement.ts';
 export { type ActorNames, NameRegistry } from './names/actor-names.ts';
+export type { AuditSink, CarriedRecord } from './partitions/audit-outbox.ts';
 export type { Catalog } from './partitions/catalog.ts';
 export type { Standing } from './partitions/isolation.ts';
 export { LAYOUT_KEY, type Layout, readLayout } from './partitions/layout.ts';

@@ -521,5 +521,5 @@ export {
   VALUE_TAG,
 } from './values/rich-values.ts';
 export { formatSize, MIB } from './values/size.ts';
-export { parseTimestamp, TIMESTAMP_EXPECTED } from './values/timestamp.ts';
+export { parseTimestamp, roundedMs, TIMESTAMP_EXPECTED } from './values/timestamp.ts';
 export { trimmedValue } from './values/trimmed-value.ts';

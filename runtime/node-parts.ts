@@ -691,6 +691,8 @@ export class NodeParts {
       },
       local: opened.stores.journal,
       localIndex: this.localIndex,
+      audit: this.services.rules.auditSink(opened.nodeLog),
+      format: () => opened.stores.activeFormat?.() ?? DATA_FORMAT,
       catalogFile: this.#fileOf(CATALOG_FILE),
       keep: isTemporary ? undefined : (options.keep ?? {}),
       state: () => {

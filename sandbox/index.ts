@@ -125,6 +125,8 @@ export { grantsSource, ownPolicies } from './policy/grant-policies.ts';
 export { listedApprovals } from './policy/pending-approval-limits.ts';
 export { type PolicyInForce, type PolicyKind, policyActor } from './policy/policy-actor.ts';
 export {
+  type Clearance,
+  clearAhead,
   flushAudit,
   type PolicyRefs,
   runPolicyOf,
@@ -138,6 +140,7 @@ export {
   guardedCall,
   guardedToolCall,
   type RunPolicy,
+  toolCallRequest,
   WHOLE_RUN,
   withinDecision,
 } from './policy/policy-check.ts';

@@ -27,6 +27,8 @@ import type { Tool } from '../../entry/workflow.ts';
 import { bindContext, contained } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import {
+  type Clearance,
+  clearAhead,
   diagnostics,
   guardedAction,
   guardedCall,
@@ -36,6 +38,7 @@ import {
   principalOf,
   runPolicyOf,
   strayErrorText,
+  toolCallRequest,
 } from '../../sandbox/index.ts';
 import type { ActorMessage } from '../durable/actor-message.ts';
 import type { CallingRun } from '../durable/turn-request.ts';
@@ -90,6 +93,9 @@ export interface ActorCallInput {
   readonly input?: Json;
 }
 
+/** The workflow that is going to call a tool. */
+export type ToolCaller = Pick<LocalCall, 'caller' | 'tenant' | 'correlationId' | 'grants'>;
+
 /** Calls tools and actors on behalf of workflows. */
 export class LocalCalls {
   readonly callers = new CallerContexts();
@@ -123,6 +129,22 @@ export class LocalCalls {
     );
   }
 
+  /**
+   * Permits a call of a tool ahead of its start, if that needs no wait and no approval. Otherwise it returns undefined,
+   * and `authorizeTool` decides. `carrier` names the writer whose next append can replicate the audit record.
+   */
+  clearTool(
+    name: string,
+    { caller, tenant, correlationId, grants }: ToolCaller,
+    carrier: string | undefined,
+  ): Clearance | undefined {
+    const { system, policy, policyGeneration, halted } = this.#parts;
+    if (halted?.({ skill: name, tenant })) return undefined;
+    const request = toolCallRequest(principalOf(caller, tenant), name);
+    const terms = { grants, policyGeneration: policyGeneration?.() ?? 0 };
+    return clearAhead(system, policy, { request, correlationId, carrier }, terms);
+  }
+
   /** Checks a call of a tool. Fails with HALTED, POLICY_DENIED, APPROVAL_* or RUN_CANCELLED. */
   async authorizeTool(
     name: string,
@@ -131,6 +153,9 @@ export class LocalCalls {
   ): Promise<Result<unknown>> {
     const error = this.#parts.halted?.({ skill: name, tenant: call.tenant });
     if (error) return { ok: false, error };
+    // The policy may have changed while the attempt's start was being written.
+    if (call.clearance?.generation === (this.#parts.policyGeneration?.() ?? 0))
+      return call.abort.signal.aborted ? CANCELLED : success(null);
     const request = requestOf('tool.call', [name, input ?? null], call);
     const allowed = await guardedToolCall(request, await this.#policyContext(call));
     return allowed.ok && call.abort.signal.aborted ? CANCELLED : allowed;

@@ -25,6 +25,7 @@ import {
   toolStackOf,
   VALUE_TAG,
 } from '../../contracts/index.ts';
+import type { Clearance } from '../../sandbox/index.ts';
 import { diagnostics, printable, printableLines, thrownDetails } from '../../sandbox/index.ts';
 
 /** Takes what a tool reports while it executes. */
@@ -41,6 +42,8 @@ export interface LocalCall {
   /** The name of the calling workflow. Default: that of its package. */
   readonly workflow?: string | undefined;
   readonly grants: CapabilityGrants;
+  /** Set if `clearTool` has permitted this attempt, and its start has become durable since. */
+  readonly clearance?: Clearance | undefined;
   readonly runId: RunId;
   readonly tenant: TenantId;
   readonly correlationId: CorrelationId;

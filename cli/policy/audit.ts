@@ -108,7 +108,9 @@ function rowsOf(entry: AuditEntry): readonly Row[] {
   const times = count > 1 ? ` ${count} times` : '';
   const tier = risk === 'low' ? '' : ` ${risk} risk`;
   const approved = approval === undefined ? '' : ` approval ${approval}`;
-  const who = `${version ? `${name}@${version}` : name} of ${tenant}${by}${tier}${approved}${times}`;
+  const { node, atMs } = record.recovered ?? { atMs: 0 };
+  const recovered = node ? `, recovered for ${node} at ${shortTime(atMs)}` : '';
+  const who = `${version ? `${name}@${version}` : name} of ${tenant}${by}${tier}${approved}${times}${recovered}`;
   const on = record.targets ? someOf(Object.keys(record.targets)) : correlationId;
   return [
     [at, `${end}  ${printable(what)}`],

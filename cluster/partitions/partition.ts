@@ -16,19 +16,20 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { LogObjects } from '../../store/index.ts';
+import {
+  type AuditMembers,
+  AuditOutbox,
+  type AuditSink,
+  type CarriedRecord,
+} from './audit-outbox.ts';
 import type { Catalog } from './catalog.ts';
 import { LogMeter } from './log-meter.ts';
 import { Orphans } from './orphans.ts';
 import { PartitionLog } from './partition-log.ts';
 import { type IndexRow, objectsOf, SEGMENT_BYTES, Segments } from './segments.ts';
 import { EMPTY_MANIFEST, type Manifest, type Snapshot, writeSnapshot } from './snapshot.ts';
-import {
-  decodeWrite,
-  encodeWrite,
-  type KeyWrite,
-  type StoredWrite,
-  type TailEntry,
-} from './tail.ts';
+import { decodeWrite, type KeyWrite, type StoredWrite, type TailEntry } from './tail.ts';
+import { membersOf, WriteQueue } from './write-queue.ts';
 
 export interface PartitionParts {
   readonly node: string;
@@ -36,6 +37,7 @@ export interface PartitionParts {
   readonly catalog: Catalog;
   readonly ports: Ports;
   readonly log: Log;
+  readonly audit: AuditSink;
   /** The length of the log, in bytes, at which a snapshot is taken. It bounds the time of a takeover. */
   readonly snapshotBytes?: number | undefined;
   /** Called once if another node has claimed the partition, or the store has lost some of its data. */
@@ -44,25 +46,15 @@ export interface PartitionParts {
   readonly onDataLoss: (what: string) => void;
 }
 
-interface RecordBody {
+interface RecordBody extends AuditMembers {
   readonly writes: readonly StoredWrite[];
   readonly snapshot: Manifest;
   readonly usage: readonly MeterEntry[];
 }
 
-interface Queued {
-  readonly write: KeyWrite;
-  readonly text: string;
-  readonly done: (result: Result<void>) => void;
-}
-
 /** What one record, and one deletion, add to the length of the log beyond their bytes. */
 const RECORD_COST = 1_024;
 const DELETE_COST = 4_096;
-/** Room in a record for everything but its writes. */
-const ENVELOPE_BYTES = 1_024;
-/** Room in a record for the usage of one write. */
-const USAGE_BYTES = 384;
 /**
  * A snapshot is taken at least this often. That frees the space of deleted keys, and moves the start
  * of the stream forward, without which JetStream has to track every trimmed record.
@@ -92,7 +84,8 @@ export class Partition {
   readonly #prefix: string;
   readonly #orphans: Orphans;
   readonly #meter: LogMeter;
-  /** The log has records that the snapshot includes, but whose usage the ledger may lack. */
+  readonly #outbox: AuditOutbox;
+  /** The log has records that the snapshot includes, but that the ledger or the audit log may lack. */
   #isTrimDue = false;
   /** The key of each object that no write in the log refers to yet. */
   readonly #uploads = new Map<string, string>();
@@ -105,7 +98,7 @@ export class Partition {
   #writtenAtMs = 0;
   #snapshotAtMs = 0;
   #notBeforeMs = 0;
-  #queue: Queued[] = [];
+  readonly #queue = new WriteQueue();
   #flushing: Promise<void> | undefined;
   #snapshotting: Promise<void> | undefined;
   #isOpen = true;
@@ -123,6 +116,13 @@ export class Partition {
     this.#log = new PartitionLog(parts.logs.partitions, number, parts.ports);
     this.#segments = new Segments(this.objects, parts.ports.random);
     this.#meter = new LogMeter(parts.log);
+    this.#outbox = new AuditOutbox({
+      sink: parts.audit,
+      timers: parts.ports.timers,
+      recordProgress: () => {
+        this.#flushing ??= this.#flush();
+      },
+    });
     this.#prefix = `p${number}.`;
     this.#orphans = new Orphans({
       data: parts.logs.data,
@@ -178,6 +178,7 @@ export class Partition {
       previous = sequence;
       this.#apply((body.writes ?? []).map(decodeWrite), bytes);
     }
+    this.#outbox.inherit(records.value);
     this.#applied = this.#log.sequence;
     if (records.value.length > 0) this.#deletedUpTo = this.#applied;
     if (hasLost) {
@@ -197,8 +198,13 @@ export class Partition {
    */
   write(write: KeyWrite, done: (result: Result<void>) => void): void {
     if (!this.#isOpen) return done(this.moved());
-    this.#queue.push({ write, text: encodeWrite(write), done });
+    this.#queue.add(write, done);
     this.#flushing ??= this.#flush();
+  }
+
+  /** Makes an audit record durable no later than the next write, and then delivers it to the audit log. */
+  carry(record: CarriedRecord): void {
+    this.#queue.addAudit(record);
   }
 
   /** Returns a name for an object that a write of `key` is going to list. The key must have no dots. */
@@ -309,6 +315,7 @@ export class Partition {
   close(): void {
     this.#isOpen = false;
     this.#log.close();
+    this.#outbox.close();
   }
 
   /** Returns the failure of an operation that needs this partition after it has closed. */
@@ -361,15 +368,13 @@ export class Partition {
   async #flush(): Promise<void> {
     // Writes of the same event loop iteration, and those that arrive during an append, share a record.
     await new Promise<void>((go) => this.#parts.ports.timers.immediate(go));
-    while (this.#queue.length > 0) {
-      const { batch, bytes } = this.#nextBatch();
+    do {
+      const next = this.#queue.take(this.#recordBytes);
+      const { writes: batch, bytes } = next;
       const usage = batch.flatMap(({ write }) =>
         write.usage ? [this.#meter.entryOf(write.usage)] : [],
       );
-      const metered = usage.length > 0 ? `,"usage":${JSON.stringify(usage)}` : '';
-      const appended = await this.#log.append(
-        `"writes":[${batch.map(({ text }) => text).join(',')}]${metered}`,
-      );
+      const appended = await this.#log.append(membersOf(next, usage, this.#outbox.takeProgress()));
       if (!appended.ok) this.#fence();
       else if (this.#isOpen) {
         this.#apply(
@@ -378,24 +383,16 @@ export class Partition {
         );
         this.#applied = appended.value;
         this.#meter.add(appended.value, usage);
+        this.#outbox.add(
+          appended.value,
+          next.audit.map(({ record }) => record),
+        );
         if (batch.some(({ write }) => write.summary === null)) this.#deletedUpTo = appended.value;
       }
       for (const { done } of batch) done(appended.ok ? success(undefined) : appended);
       if (this.#isOpen) this.snapshotIfDue();
-    }
+    } while (!this.#queue.isEmpty);
     this.#flushing = undefined;
-  }
-
-  #nextBatch(): { readonly batch: readonly Queued[]; readonly bytes: number } {
-    const limit = this.#recordBytes - ENVELOPE_BYTES;
-    let [count, bytes] = [0, 0];
-    for (const { text, write } of this.#queue) {
-      const size = Buffer.byteLength(text) + 1 + (write.usage ? USAGE_BYTES : 0);
-      if (count > 0 && bytes + size > limit) break;
-      bytes += size;
-      count++;
-    }
-    return { batch: this.#queue.splice(0, count), bytes };
   }
 
   async #loadSegments(): Promise<Result<void>> {
@@ -497,7 +494,8 @@ export class Partition {
 
   /** If this fails, the next snapshot trims these records too. */
   async #trim(): Promise<void> {
-    const upTo = Math.min(this.#manifest.upTo, this.#meter.confirmedUpTo);
+    const delivered = Math.min(this.#meter.confirmedUpTo, this.#outbox.deliveredUpTo);
+    const upTo = Math.min(this.#manifest.upTo, delivered);
     this.#isTrimDue = upTo < this.#manifest.upTo;
     if ((await this.#log.trim(upTo)).ok) this.#trimmedUpTo = Math.max(this.#trimmedUpTo, upTo);
   }

@@ -18,6 +18,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import { type Assignment, assignPartitions } from './assignment.ts';
+import type { AuditSink } from './audit-outbox.ts';
 import type { Catalog } from './catalog.ts';
 import { Isolation, type Standing } from './isolation.ts';
 import { NodeLeases } from './node-leases.ts';
@@ -51,6 +52,7 @@ export interface PartitionsParts {
   readonly logs: ClusterLogs;
   readonly catalog: Catalog;
   readonly work: PartitionWork;
+  readonly audit: AuditSink;
   readonly ports: Ports;
   readonly log: Log;
   readonly snapshotBytes?: number | undefined;
@@ -411,13 +413,14 @@ export class Partitions {
   }
 
   async #acquire(number: number): Promise<void> {
-    const { node, logs, catalog, ports, log, work, snapshotBytes } = this.#parts;
+    const { node, logs, catalog, ports, log, work, audit, snapshotBytes } = this.#parts;
     const partition: Partition = new Partition(number, {
       node,
       logs,
       catalog,
       ports,
       log,
+      audit,
       snapshotBytes,
       onFenced: () => {
         log.warn('partition was claimed by another node, or its log lost records', {

@@ -70,8 +70,12 @@ export interface Journal {
       readonly expectedStreamSequence?: number;
       readonly atMs?: number;
       readonly startAfter?: number;
+      /** Audit records that become durable with the events. It needs `carriesAudit`. */
+      readonly audit?: readonly Json[];
     },
   ) => Promise<Result<AppendReceipt>>;
+  /** Returns whether an append to a run's history takes audit records, as in a cluster. */
+  readonly carriesAudit?: () => boolean;
   /**
    * Reads and verifies up to `limit` (default 1,000) events of a stream after `afterStreamSequence`
    * (default 0), or from the first event that a trim has left.

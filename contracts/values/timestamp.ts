@@ -37,3 +37,6 @@ export function parseTimestamp(text: string, forms: TimestampForms = {}): number
   const zone = offset?.toUpperCase() ?? '';
   return Date.parse(`${date}T${hour}:${minute}:${second}.${milliseconds}${zone}`);
 }
+
+/** Rounds a measured duration to microseconds. Its further digits are noise, which would be stored and cannot be compressed. */
+export const roundedMs = (durationMs: number): number => Math.round(durationMs * 1_000) / 1_000;

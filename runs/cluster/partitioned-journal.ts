@@ -3,7 +3,7 @@
  * own journal second, so nothing can act on an event that the cluster lacks. The node's journal is a
  * cache, which is filled when a run is read. All other streams stay local.
  */
-import type { Partition } from '../../cluster/index.ts';
+import type { KeyWrite, Partition } from '../../cluster/index.ts';
 import {
   type AppendReceipt,
   type CorrelationId,
@@ -12,7 +12,6 @@ import {
   type JournalEvent,
   KeyedMutex,
   keepNewest,
-  type MeterReading,
   type Ports,
   type Result,
   sleep,
@@ -32,6 +31,9 @@ export interface PartitionedJournalParts {
   readonly local: Journal;
   readonly catalog: RunCatalog;
   readonly ports: Ports;
+  readonly node: string;
+  /** Returns the data format that every node of the cluster can read. */
+  readonly format: () => number;
   /** Returns the partition of a run. Fails with PARTITION_MOVED unless this node holds it. */
   readonly partitionOf: (run: string) => Result<Partition>;
   readonly storage: RunValuesParts['storage'];
@@ -61,6 +63,8 @@ interface Queued<T> {
 const RUN_STREAMS = 'run/';
 const VALUE_STREAMS = 'content/';
 const STATES_MAX = 5_000;
+/** An owner of an earlier format would trim audit records that no audit log has yet. */
+const AUDIT_FORMAT = 6;
 const RESTORED_PER_ITEM = 50;
 const RETRY_MS = 250;
 const NOTHING_TO_WRITE: Queued<void> = { done: Promise.resolve(success(undefined)) };
@@ -85,7 +89,7 @@ export class PartitionedJournal {
       append: (stream, events, options) => {
         if (stream.startsWith(RUN_STREAMS)) {
           const run = stream.slice(RUN_STREAMS.length);
-          const appended = this.#append(run, events, options?.expectedStreamSequence);
+          const appended = this.#append(run, events, options);
           return this.values.whileWriting(events, appended);
         }
         const written = local.append(stream, events, options);
@@ -93,6 +97,7 @@ export class PartitionedJournal {
           this.values.noteWrite(stream.slice(VALUE_STREAMS.length), events, written);
         return written;
       },
+      carriesAudit: () => parts.format() >= AUDIT_FORMAT,
       read: async (stream, options) => {
         if (!stream.startsWith(RUN_STREAMS)) return local.read(stream, options);
         const run = stream.slice(RUN_STREAMS.length);
@@ -256,7 +261,7 @@ export class PartitionedJournal {
   #enqueue(
     state: RunState,
     row: CatalogRow | undefined,
-    item?: EncodedItem & { readonly usage?: MeterReading },
+    item?: EncodedItem & Pick<KeyWrite, 'usage'>,
     onConfirmed?: () => void,
   ): Queued<void> {
     const { run, partition } = state;
@@ -280,9 +285,9 @@ export class PartitionedJournal {
   #append(
     run: string,
     events: readonly JournalEvent[],
-    expected: number | undefined,
+    { expectedStreamSequence: expected, audit = [] }: Parameters<Journal['append']>[2] = {},
   ): Promise<Result<AppendReceipt>> {
-    const { local, ports } = this.#parts;
+    const { local, ports, node } = this.#parts;
     const stream = runStream(run);
     const atMs = ports.clock.wallMs();
     return this.#write<AppendReceipt>(run, async (state) => {
@@ -298,6 +303,7 @@ export class PartitionedJournal {
       const { row, item } = encoded.value;
       const amounts = meteredIn(events);
       const usage = amounts && ([row.tenant, Math.floor(atMs), amounts] as const);
+      for (const record of audit) state.partition.carry({ node, atMs, record });
       const { done } = this.#enqueue(state, row, { ...item, usage }, () => {
         if (!state.isCached) return;
         state.caching = local

@@ -4,6 +4,7 @@
  */
 
 import {
+  type AuditSink,
   type NodeLease,
   Partitions,
   runIdInPartition,
@@ -69,6 +70,9 @@ export interface PartitionedRunsParts {
   /** The node's own journal, and its index. */
   readonly local: Journal;
   readonly localIndex: RunIndex;
+  readonly audit: AuditSink;
+  /** Returns the data format that every node of the cluster can read. */
+  readonly format: () => number;
   /** Without it, the catalog is kept in memory. */
   readonly catalogFile: string | undefined;
   /** Undefined for a temporary node, which deletes nothing. */
@@ -178,6 +182,8 @@ export class PartitionedRuns {
     this.history = new PartitionedJournal({
       local,
       ports,
+      node: system.node,
+      format: parts.format,
       catalog: this.catalog,
       storage: () =>
         this.#storage ? success(this.#storage) : clusterUnavailable('the node is starting'),
@@ -463,6 +469,7 @@ export class PartitionedRuns {
       catalog,
       ports,
       log,
+      audit: this.#parts.audit,
       snapshotBytes: ports.snapshotBytes,
       standingOf,
       own: () => ({ state: state(), isRestoring: restorer.isRestoring }),

@@ -1,5 +1,11 @@
 /** What the events of a run add to the usage of its tenant. */
-import { addMetered, type JournalEvent, type Metered, type Usage } from '../../contracts/index.ts';
+import {
+  addMetered,
+  type JournalEvent,
+  type Metered,
+  roundedMs,
+  type Usage,
+} from '../../contracts/index.ts';
 import type { RunEvent } from './events.ts';
 
 /** The JSON of every event that counts has one of these texts. */
@@ -33,9 +39,7 @@ export const withCodeCpu = (
   event: RunEvent,
   cpuMs: number,
 ): (RunEvent & Pick<MeteredFields, 'codeCpuMs'>) | undefined =>
-  CODE_CPU_TYPES.has(event.type)
-    ? { ...event, codeCpuMs: Math.round(cpuMs * 1_000) / 1_000 }
-    : undefined;
+  CODE_CPU_TYPES.has(event.type) ? { ...event, codeCpuMs: roundedMs(cpuMs) } : undefined;
 
 /** Returns undefined if the events add nothing. */
 export function meteredIn(events: readonly JournalEvent[]): Metered | undefined {

@@ -65,6 +65,11 @@ export class RunLog {
     return this.#isBegun;
   }
 
+  /** Whether the audit records of an append become as durable as its events. */
+  get carriesAudit(): boolean {
+    return this.#parts.journal.carriesAudit?.() === true;
+  }
+
   /**
    * Stores a value for an event of the next append. `isFixed` promises that the object is never
    * mutated.
@@ -112,9 +117,12 @@ export class RunLog {
    * Like `append`, but a crash may keep only a part of a very large turn. Each part waits for the one
    * before it, so that other runs can write in between.
    */
-  appendTurn(events: readonly RunEvent[]): Promise<SkeinError | undefined> {
+  appendTurn(
+    events: readonly RunEvent[],
+    audit: readonly Json[] = [],
+  ): Promise<SkeinError | undefined> {
     const [first = [], ...rest] = appendParts(events);
-    let written = this.append(first);
+    let written = this.append(first, audit);
     for (const part of rest) {
       const backlog = written;
       this.#backlog = backlog;
@@ -130,7 +138,10 @@ export class RunLog {
    * Appends all events or none. Settles when they are as durable as the journal makes them. If it
    * returns an error, nothing may act on them.
    */
-  append(events: readonly RunEvent[]): Promise<SkeinError | undefined> {
+  append(
+    events: readonly RunEvent[],
+    audit: readonly Json[] = [],
+  ): Promise<SkeinError | undefined> {
     if (this.#writeError) return Promise.resolve(this.#writeError);
     const { journal, runId, onEvent } = this.#parts;
     const contents = this.#contents;
@@ -138,7 +149,8 @@ export class RunLog {
     const recorded = events.map(({ type, ...body }) => ({ type, body: body as unknown as Json }));
     const expectedStreamSequence = this.#length;
     this.#length += events.length;
-    const append = () => journal.append(runStream(runId), recorded, { expectedStreamSequence });
+    const options = { expectedStreamSequence, ...(audit.length > 0 && { audit }) };
+    const append = () => journal.append(runStream(runId), recorded, options);
     const written = (result: Result<unknown>): SkeinError | undefined => {
       if (!result.ok) this.#writeError ??= result.error;
       else this.#isBegun = true;

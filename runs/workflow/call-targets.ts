@@ -21,6 +21,7 @@ import {
   NO_USAGE,
   plainCopy,
   type Result,
+  roundedMs,
   type SkillManifest,
   type SkillPackage,
   sortsKeys,
@@ -457,7 +458,7 @@ export class CallTargets {
   }
 
   async #perform(
-    { step, call, attempt, startWallMs, contract, trace }: Attempt,
+    { step, call, attempt, startWallMs, contract, trace, clearance }: Attempt,
     defaultTimeoutMs: number,
     execute: (call: LocalCall) => Promise<Result<Json>>,
   ): Promise<Execution> {
@@ -473,6 +474,7 @@ export class CallTargets {
       workflow: args.plan.plan,
       isLastChance: lost + excused >= FREE_RETRIES,
       grants: contract.grants,
+      clearance,
       runId,
       tenant,
       correlationId,
@@ -494,7 +496,7 @@ export class CallTargets {
     return {
       result,
       ...(result.ok && { outputHash: encodedJsonOf(result.value).hash }),
-      usage: { ...NO_USAGE, wallMs: system.clock.monotonicMs() - startMs },
+      usage: { ...NO_USAGE, wallMs: roundedMs(system.clock.monotonicMs() - startMs) },
       tape: { seed: '', startWallMs, effects: [] },
       limitTouched: false,
       thread: system.thread,

@@ -7,6 +7,7 @@
 import { dirname } from 'node:path';
 import type { Meter } from '@opentelemetry/api';
 import type { SkillPoolArgs } from '../../actors/index.ts';
+import type { AuditSink } from '../../cluster/index.ts';
 import type {
   Journal,
   Json,
@@ -36,11 +37,13 @@ import {
   policyIn,
   readPolicyFile,
 } from '../../sandbox/index.ts';
+import type { NodeLog } from '../../store/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import { policyFileOf } from '../cluster-config/local-inputs.ts';
 import type { NodeConfig } from '../cluster-config/node-config.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { countDenials } from '../observability/run-metrics.ts';
+import { NodeAuditSink } from './audit-sink.ts';
 import { authorizeOperator } from './authorize-operator.ts';
 import { approvalsOf } from './node-approvals.ts';
 
@@ -338,6 +341,11 @@ export class NodePolicy {
       this.#auditProbe = undefined;
       this.#record('audit.resumed', null);
     });
+  }
+
+  /** Returns where a partition delivers the audit records that its writes carry. */
+  auditSink(nodeLog: NodeLog | undefined): AuditSink {
+    return new NodeAuditSink({ system: this.#system, audit: this.#audit, nodeLog });
   }
 
   /** Must be called before the audit actor stops. */

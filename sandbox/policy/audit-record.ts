@@ -21,6 +21,8 @@ export interface DecisionRecord {
   /** The approval that was consumed. */
   readonly approval?: string;
   readonly count: number;
+  /** Set if another node has made the decision, at that time, and was lost before it had replicated the record. */
+  readonly recovered?: { readonly node: string; readonly atMs: number };
   /** The number of calls of each target, in a record of several. Its correlation ID is then empty. */
   readonly targets?: Readonly<Record<string, number>>;
 }

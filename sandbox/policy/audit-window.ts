@@ -51,6 +51,7 @@ export class AuditWindow {
       fact.code,
       isDenial ? '' : fact.correlationId,
       fact.approval,
+      fact.carrier,
     ].join(' ');
     const known = this.#repeated.get(key);
     if (known) {

@@ -13,6 +13,7 @@ import {
 import type { ActorRef, ActorSystem, AskResult, RefOf } from '../../kernel/index.ts';
 import type { approvalActor } from './approval-actor.ts';
 import type { auditActor } from './audit-actor.ts';
+import type { DecisionRecord } from './audit-record.ts';
 import { type AuditBatch, AuditWindow, WINDOW_MS } from './audit-window.ts';
 import { PolicyEngine } from './cedar-engine.ts';
 import { grantsSource } from './grant-policies.ts';
@@ -42,6 +43,16 @@ export interface PolicyTerms {
   readonly policyGeneration?: number;
 }
 
+/** A permit that was given ahead of its effect. It holds while the policy has this generation. */
+export interface Clearance {
+  readonly generation: number;
+  /** The audit record that the carrier must make durable before the effect. A repeated decision has none. */
+  readonly record?: DecisionRecord | undefined;
+}
+
+/** An effect that follows a durable write. */
+type PlannedEffect = Pick<AuditFact, 'request' | 'correlationId' | 'carrier'>;
+
 const FETCH_MS = 5_000;
 const CLAIM_MS = 10_000;
 const CONFIRM_MS = 1_000;
@@ -66,6 +77,20 @@ export async function runPolicyOf(
     claim: (action) => agent.claim(action),
     ...(policy.isReplicated && { confirmAudit: () => agent.confirmAudit() }),
   };
+}
+
+/**
+ * Permits a low-risk effect at once, so that its audit record shares the write that precedes it. Returns undefined, and
+ * records nothing, if the effect needs the whole check.
+ */
+export function clearAhead(
+  system: ActorSystem,
+  policy: SkillPolicy | undefined,
+  effect: PlannedEffect,
+  terms: Required<PolicyTerms>,
+): Clearance | undefined {
+  if (typeof policy !== 'object' || (policy.isReplicated && !effect.carrier)) return undefined;
+  return agentOf(system, policy).clear(effect, terms);
 }
 
 /** Sends the records that this thread still holds back to the audit log. */
@@ -138,14 +163,34 @@ export class PolicyAgent {
    * second.
    */
   audit(fact: AuditFact): void {
+    this.#send(this.#addToWindow(fact));
+  }
+
+  /** Implements `clearAhead`. */
+  clear(
+    effect: PlannedEffect,
+    { grants, policyGeneration: generation }: Required<PolicyTerms>,
+  ): Clearance | undefined {
+    if (!this.#isFollowing || this.#inForce?.generation !== generation) return undefined;
+    const decision = this.decide(effect.request, grants);
+    if (!decision.allowed || decision.risk !== 'low') return undefined;
+    const before = this.#window.firstRecords;
+    const { records, more } = this.#addToWindow({ ...effect, decision, isEffect: true });
+    const isCarried = effect.carrier !== undefined && this.#window.firstRecords > before;
+    this.#send({ records: isCarried ? records.slice(0, -1) : records, more });
+    return { generation, record: isCarried ? records.at(-1) : undefined };
+  }
+
+  #addToWindow(fact: AuditFact): AuditBatch {
     const { clock, timers } = this.#system;
-    this.#send(this.#window.add(fact, clock.monotonicMs()));
-    if (this.#isFlushing || this.#window.isEmpty) return;
+    const batch = this.#window.add(fact, clock.monotonicMs());
+    if (this.#isFlushing || this.#window.isEmpty) return batch;
     this.#isFlushing = true;
     timers.after(WINDOW_MS, () => {
       this.#isFlushing = false;
       this.flush();
     });
+    return batch;
   }
 
   /**

@@ -51,6 +51,8 @@ export interface AuditFact {
   readonly isEffect: boolean;
   /** Whether many permitted calls may share a record, which lists their correlation IDs as targets. */
   readonly isListable?: boolean;
+  /** The writer whose append replicates the record. Only its own calls count as repeats, because that append may fail. */
+  readonly carrier?: string | undefined;
   /** The approval that the call consumed. */
   readonly approval?: string;
   /** The error code that the skill received. */
@@ -127,9 +129,17 @@ export function guardedToolCall(
   call: CapabilityCall,
   context: PolicyCheckContext,
 ): Promise<Result<Json>> {
-  const resource = { type: 'Tool', id: String(call.args[0]) };
-  return guardedAction(call, { resource, attributes: {} }, context);
+  const { resource, attributes } = toolCallRequest(context.principal, String(call.args[0]));
+  return guardedAction(call, { resource, attributes }, context);
 }
+
+/** Describes a call of a tool to the policy, which does not see its input. */
+export const toolCallRequest = (principal: Principal, tool: string): PolicyRequest => ({
+  principal,
+  action: 'tool.call',
+  resource: { type: 'Tool', id: tool },
+  attributes: {},
+});
 
 /** Checks an action that the caller performs itself. Fails with POLICY_DENIED or APPROVAL_*. */
 export function guardedAction(

@@ -143,6 +143,13 @@ export class NodeLog implements Replication {
     return this.#read((store) => this.#cache.refresh(store, node));
   }
 
+  /** Implements `auditTail`, and throws as that does. */
+  newestAuditOf(node: string): ReturnType<typeof auditTail> {
+    const store =
+      this.#connection?.nodes ?? valueIn<LogStore>(unavailable('JetStream has not answered'));
+    return auditTail(store, node);
+  }
+
   /** Like `auditTail`, but yields nothing if `recordsOf` has little to fetch. */
   async *auditTailOf(node: string): ReturnType<typeof auditTail> {
     const store = this.#connection?.nodes;

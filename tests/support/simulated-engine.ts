@@ -231,7 +231,7 @@ export function simulatedEngine({
       durability: 'memory',
       accounts: { wrongStepsOf: async () => success([]) },
     });
-    return { life, flow, limiter, contents, gate, runs, control, actors: durable, faults };
+    return { life, system, flow, limiter, contents, gate, runs, control, actors: durable, faults };
   }
 
   const engine = {

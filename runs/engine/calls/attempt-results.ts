@@ -1,5 +1,5 @@
 /** Records how an attempt has ended, and decides what follows: the call's result, a retry, or a wait. */
-import { type Execution, replicasOf } from '../../../actors/index.ts';
+import { type Execution, isOnce, replicasOf } from '../../../actors/index.ts';
 import { type Json, type SkeinError, success } from '../../../contracts/index.ts';
 import { hasSentNothing } from '../../../sandbox/index.ts';
 import { isLost } from '../../history/run-record.ts';
@@ -108,6 +108,8 @@ export class AttemptResults {
       output,
       ...storeReplayData(execution, step, run.log),
     });
+    // No replica keeps this result, and a crash before its write would leave the call in doubt.
+    if (isOnce(skill) && !call.connected) void run.durable();
     // The run continues from the queue when there is memory for it again.
     if (run.args.lease.isCrowdedOut && !run.isDraining) run.drain('restart');
     if (replicasOf(step)) verifyCall(run, call, execution);

@@ -26,7 +26,12 @@ import {
   type TraceContext,
 } from '../../../contracts/index.ts';
 import { type ActorRef, type ActorSystem, type RefOf, recordPause } from '../../../kernel/index.ts';
-import { type HeldExecution, isOwnOrder, revealsSecret } from '../../../sandbox/index.ts';
+import {
+  type Clearance,
+  type HeldExecution,
+  isOwnOrder,
+  revealsSecret,
+} from '../../../sandbox/index.ts';
 import type { StoredValue } from '../../../store/index.ts';
 import type { RunEvent } from '../../history/events.ts';
 import type { RunLog } from '../../history/run-log.ts';
@@ -74,6 +79,8 @@ export interface Attempt {
   readonly retriesThrown?: true;
   /** The call executes a function of an application. */
   readonly isTool?: true;
+  /** The policy has permitted this attempt of a tool before its start was written. */
+  readonly clearance?: Clearance | undefined;
 }
 
 /** Returns the name of an attempt, which is unique within its run. */

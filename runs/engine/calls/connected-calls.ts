@@ -179,7 +179,7 @@ export class ConnectedCalls {
     this.#waits.end(call);
     this.#open.set(delivery, held);
     run.emit({ type: 'attempt.reached', ...placeOf(call), delivery });
-    this.#follow(call, delivery, 'new');
+    this.#follow(run.calls.withClearance(call), delivery, 'new');
   }
 
   #follow({ retriesThrown: _, ...given }: ConnectedCall, delivery: ToolDelivery, age: Age): void {
@@ -194,7 +194,7 @@ export class ConnectedCalls {
       if (answer === 'unsent') this.#permits.reopen(call);
       if (answer === 'unsent') this.dispatch(call);
       else run.calls.onAttemptDone(call, answer);
-      void run.durable().then((error) => {
+      void run.eventuallyDurable().then((error) => {
         if (error || this.#end === 'interrupted') return;
         if (isLong(call.step)) this.#tools.deliveries.revoke(delivery);
         else this.#tools.deliveries.acknowledge(delivery);

@@ -7,6 +7,7 @@ import {
   type Json,
   LIMITS,
   type Result,
+  roundedMs,
   type SkeinError,
   type SkillPackage,
   type Step,
@@ -117,7 +118,7 @@ export class LiveStep {
   }
 
   get elapsedMs(): number {
-    return this.#clock.monotonicMs() - this.#startMs;
+    return roundedMs(this.#clock.monotonicMs() - this.#startMs);
   }
 
   get output(): Json {

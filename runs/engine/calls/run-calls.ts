@@ -17,6 +17,7 @@ import {
 } from '../../../contracts/index.ts';
 import type { ActorContext } from '../../../kernel/index.ts';
 import { type CallRecord, missingActorCodeIn } from '../../history/run-record.ts';
+import { codeOf } from '../../workflow/definition.ts';
 import { type Wait, waitOf } from '../plans/plan-waits.ts';
 import { termsNow } from '../run/run-args.ts';
 import {
@@ -26,6 +27,7 @@ import {
   type RunDriver,
 } from '../run/run-context.ts';
 import type { RunEnd } from '../run/state-machine.ts';
+import type { UnwrittenEvents } from '../run/unwritten-events.ts';
 import { awaitedApproval, withdrawApproval } from './approval-waits.ts';
 import {
   durableBeforeEffect,
@@ -65,6 +67,7 @@ export class RunCalls implements CallControl {
   readonly backoffs: Backoffs;
   readonly #run: RunContext;
   readonly #ctx: ActorContext;
+  readonly #unwritten: UnwrittenEvents;
   readonly #driverOf: () => RunDriver;
   readonly #results: AttemptResults;
   readonly #waits: CallWaits;
@@ -76,10 +79,16 @@ export class RunCalls implements CallControl {
   /** The attempts that execute once the events of this turn are durable. */
   #scheduled: LiveCall[] = [];
 
-  constructor(run: NotingRun, ctx: ActorContext, driverOf: () => RunDriver) {
+  constructor(
+    run: NotingRun,
+    ctx: ActorContext,
+    unwritten: UnwrittenEvents,
+    driverOf: () => RunDriver,
+  ) {
     const { workflow, workflows } = run.args;
     this.#run = run;
     this.#ctx = ctx;
+    this.#unwritten = unwritten;
     this.#driverOf = driverOf;
     this.children = new ChildCalls(run);
     this.notes = new CallNotes(run);
@@ -226,12 +235,27 @@ export class RunCalls implements CallControl {
   schedule(call: LiveCall): void {
     if (isConnected(call)) this.#connected?.dispatch(call);
     else if (!call.embedded) this.#scheduled.push(call);
-    else this.#limited.admit(call, call.embedded, (admitted) => this.#scheduled.push(admitted));
+    else
+      this.#limited.admit(call, call.embedded, (admitted) =>
+        this.#scheduled.push(this.withClearance(admitted)),
+      );
   }
 
   /** Returns whether a host's limits have delayed a call, which then resumes when its turn comes. */
   awaitsHost(call: LiveCall, isNew: boolean): boolean {
     return this.#limited.awaitHost(call, isNew, () => this.#afterBackoff(call));
+  }
+
+  withClearance<Call extends LiveCall>(call: Call): Call {
+    // An attempt that the history omits has no append that could carry its audit record.
+    if (this.notes.omits(call) || this.#unwritten.isEmpty) return { ...call, clearance: undefined };
+    const { args, log } = this.#run;
+    const { tenant, correlationId } = args;
+    const caller = { caller: codeOf(args), tenant, correlationId, grants: call.contract.grants };
+    const carrier = log.carriesAudit ? this.#ctx.self.path : undefined;
+    const clearance = args.workflows.calls.clearTool(call.wanted, caller, carrier);
+    if (clearance?.record) this.#unwritten.addAudit(clearance.record as unknown as Json);
+    return { ...call, clearance };
   }
 
   async beforeEffect(call: LiveCall): Promise<SkeinError | undefined> {

@@ -104,7 +104,10 @@ export interface WorkflowParts {
   readonly values: KeyValue;
   /** Without it, a run waits only for the tools that its node had when it started. */
   readonly deployedTools?: DeployedTools | undefined;
-  readonly calls: Pick<LocalCalls, 'callers' | 'tool' | 'authorizeTool' | 'actor' | 'authorize'>;
+  readonly calls: Pick<
+    LocalCalls,
+    'callers' | 'tool' | 'clearTool' | 'authorizeTool' | 'actor' | 'authorize'
+  >;
   /** Without it, no application can serve tools to this node. */
   readonly connected?: ConnectedTools | undefined;
   readonly limiter: CallLimiter;

@@ -45,6 +45,8 @@ export interface CallControl {
   start(live: LiveStep, index: number, target: CallTarget): void;
   /** Fails a call that cannot start, or pauses the run if its budget is exhausted and the plan asks for that. */
   cannotStart(call: LiveCall, error: SkeinError): void;
+  /** Returns the attempt of a tool with the policy's permit, if that can be had before the attempt's start is written. */
+  withClearance<Call extends LiveCall>(call: Call): Call;
   /** Waits until the call's start is durable. Returns an error if the call must not be made. */
   beforeEffect(call: LiveCall): Promise<SkeinError | undefined>;
   setProgress(attempt: OfAttempt, progress: ToolProgress): void;
@@ -56,7 +58,7 @@ export interface CallControl {
   complete(live: LiveStep, index: number, result: Result<Json>): void;
 }
 
-/** Apart from `durable`, these methods must be called inside an actor turn of the run. */
+/** Apart from those that wait for a write, these methods must be called inside an actor turn of the run. */
 export interface RunContext {
   readonly args: RunArgs;
   readonly system: ActorSystem;
@@ -85,6 +87,8 @@ export interface RunContext {
   addCodeCpu(cpuMs: number): void;
   /** Settles when this turn's events are durable. Returns an error if they are not. */
   durable(): Promise<SkeinError | undefined>;
+  /** Like `durable`, but lets the result of a call wait for the append of the next command. */
+  eventuallyDurable(): Promise<SkeinError | undefined>;
 
   /** Handles the result of `work` in a turn of its own. The run is not suspended until then. */
   after<T>(work: Promise<T>, act: (value: T) => void): void;

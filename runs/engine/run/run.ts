@@ -76,10 +76,12 @@ export class Run implements RunContext {
     this.log = args.log;
     this.#ctx = ctx;
     this.#pacing = new RunPacing(this, ctx);
-    this.#unwritten = new UnwrittenEvents(args.log, (written) => this.#pacing.watchWrite(written));
+    this.#unwritten = new UnwrittenEvents(args.log, ctx.system.timers, (written) =>
+      this.#pacing.watchWrite(written),
+    );
     this.record = args.past?.record ?? this.#start();
     this.budget = new RunBudget(args.plan, this.record, ctx.clock);
-    this.calls = new RunCalls(this, ctx, () => this.#driver);
+    this.calls = new RunCalls(this, ctx, this.#unwritten, () => this.#driver);
     this.#driver = this.record.workflow ? new WorkflowDriver(this) : new PlanDriver(this);
     this.#awakeParts = {
       operations: this.#operations,
@@ -135,7 +137,7 @@ export class Run implements RunContext {
       decide();
       const expiry = !this.isDraining && expiryOf(this.record, this.nowMs);
       if (expiry) this.end({ error: expiry });
-      // Results are recorded at once. Only what follows from them waits for a place.
+      // A result needs no place to be recorded. Only what follows from it waits for one.
       if (this.isDraining || this.#driver.isComputing || this.#pacing.takePlace())
         this.#driver.advance();
     } catch (thrown) {
@@ -156,7 +158,7 @@ export class Run implements RunContext {
   commit(decide: () => void): Written {
     if (this.isOver) return Promise.resolve(RUN_STOPPED);
     this.turn(decide);
-    return this.#unwritten.written;
+    return this.#written();
   }
 
   /** Records a signal unless it is a repeat. Settles as `commit` does. */
@@ -263,8 +265,18 @@ export class Run implements RunContext {
   async durable(): Written {
     // Lets the current turn end first.
     await undefined;
+    return this.#written();
+  }
+
+  async eventuallyDurable(): Written {
+    await undefined;
+    return this.isOver ? this.#written() : this.#unwritten.eventually();
+  }
+
+  #written(): Written {
+    if (!this.isOver) return this.#unwritten.append();
     // The turn that interrupts a run is not written.
-    return this.isOver && !this.#unwritten.isEmpty ? RUN_STOPPED : this.#unwritten.written;
+    return this.#unwritten.isEmpty ? this.#unwritten.written : Promise.resolve(RUN_STOPPED);
   }
 
   writeAside(record: () => void): Written {
@@ -308,6 +320,7 @@ export class Run implements RunContext {
     return {
       isPaused: paused !== undefined,
       isCancelling: workflow?.cancellation !== undefined,
+      mayDefer: this.#unwritten.isDeferrable && (this.#driver.isComputing || this.#pacing.isQueued),
       suspension: mayStop ? this.#suspension() : undefined,
     };
   }
@@ -349,11 +362,15 @@ export class Run implements RunContext {
         return this.args.longTools.drain(this.args.runId);
       case 'detachLongCalls':
         return this.calls.detachLongCalls();
-      case 'append': {
-        const written = this.#unwritten.append();
-        this.calls.executeScheduled();
-        return this.#pacing.endTurn(written, this.#driver.isComputing);
-      }
+      case 'append':
+        return this.#pacing.endTurn(this.#unwritten.append(), this.#driver.isComputing);
+      case 'defer':
+        this.#unwritten.defer(this.nowMs);
+        return this.#pacing.endTurn(this.#unwritten.written, this.#driver.isComputing);
+      case 'appendDeferred':
+        return this.#unwritten.appendDeferred();
+      case 'executeCalls':
+        return this.calls.executeScheduled();
       case 'appendLast':
         this.calls.dropScheduled();
         return void this.#unwritten

@@ -52,6 +52,8 @@ export interface TurnFacts {
   readonly isPaused: boolean;
   /** The history says that the run has been asked to cancel. */
   readonly isCancelling: boolean;
+  /** A later turn is near, and all unwritten events can wait for its append. */
+  readonly mayDefer: boolean;
   /** When the run would wake if it were suspended now. It is undefined while it has a reason to stay awake. */
   readonly suspension: Suspension | undefined;
 }
@@ -76,8 +78,14 @@ export type RunAction =
   | { readonly kind: 'handOverLongCalls' }
   /** Stops waiting for long calls, which the next incarnation follows instead. */
   | { readonly kind: 'detachLongCalls' }
-  /** Appends the events so far, and starts the calls that wait for them. The run has further turns. */
+  /** Appends the events so far. The run has further turns. */
   | { readonly kind: 'append' }
+  /** Leaves the events so far to the append of a later turn. */
+  | { readonly kind: 'defer' }
+  /** Appends only the events that earlier turns have deferred. */
+  | { readonly kind: 'appendDeferred' }
+  /** Executes the attempts that the turn has scheduled, each once its start is durable. */
+  | { readonly kind: 'executeCalls' }
   /** Appends the events so far and starts nothing. It is answered with the input `written`. */
   | { readonly kind: 'appendLast' }
   | { readonly kind: 'stopActor' }
@@ -91,7 +99,8 @@ export interface Transition {
 
 export const ACTIVE: RunState = { phase: 'active' };
 
-const APPEND: readonly RunAction[] = [{ kind: 'append' }];
+const APPEND: readonly RunAction[] = [{ kind: 'append' }, { kind: 'executeCalls' }];
+const DEFER: readonly RunAction[] = [{ kind: 'defer' }, { kind: 'executeCalls' }];
 const STOP: readonly RunAction[] = [{ kind: 'appendLast' }, { kind: 'stopActor' }];
 const DRAIN_ACTIONS: Readonly<Record<DrainCause, readonly RunAction[]>> = {
   pause: [{ kind: 'stopPollingPeers' }],
@@ -139,9 +148,10 @@ function drain(state: RunState, cause: DrainCause): Transition {
 function interrupt(state: RunState, error: SkeinError): Transition {
   if (state.phase === 'stopped') return { state, actions: [] };
   const end = { kind: 'interrupted', error } as const;
+  const keep: readonly RunAction[] = state.phase === 'stopping' ? [] : [{ kind: 'appendDeferred' }];
   return {
     state: { phase: 'stopped', end },
-    actions: [{ kind: 'close', end }, { kind: 'stopActor' }],
+    actions: [...keep, { kind: 'close', end }, { kind: 'stopActor' }],
   };
 }
 
@@ -152,7 +162,7 @@ function endTurn(state: RunState, facts: TurnFacts): Transition {
     return { state: { phase: 'stopping', end: state.end }, actions: STOP };
   if (state.phase === 'draining') return endDrainingTurn(state, facts);
   const { suspension } = facts;
-  if (!suspension) return { state, actions: APPEND };
+  if (!suspension) return { state, actions: facts.mayDefer ? DEFER : APPEND };
   const end: RunEnd = facts.isPaused
     ? { kind: 'paused' }
     : { kind: 'suspended', wakeAtMs: suspension.wakeAtMs };

@@ -129,7 +129,7 @@ const ACTORS: readonly Mutant[] = [
   {
     name: 'a run keeps writing after an event was rejected',
     file: 'runs/history/run-log.ts',
-    from: 'journal.append(runStream(runId), recorded, { expectedStreamSequence })',
+    from: 'journal.append(runStream(runId), recorded, options)',
     to: 'journal.append(runStream(runId), recorded)',
   },
   {

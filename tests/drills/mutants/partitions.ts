@@ -19,13 +19,13 @@ const BUGS: readonly Mutant[] = [
   {
     name: 'a write is acknowledged before the log confirms it',
     file: 'cluster/partitions/partition.ts',
-    from: 'this.#queue.push({ write, text: encodeWrite(write), done });',
-    to: 'this.#queue.push({ write, text: encodeWrite(write), done: () => undefined });\n    done(success(undefined));',
+    from: 'this.#queue.add(write, done);',
+    to: 'this.#queue.add(write, () => undefined);\n    done(success(undefined));',
   },
   {
     name: 'the log is trimmed beyond the snapshot',
     file: 'cluster/partitions/partition.ts',
-    from: 'Math.min(this.#manifest.upTo, this.#meter.confirmedUpTo)',
+    from: 'Math.min(this.#manifest.upTo, delivered)',
     to: 'this.#log.sequence - 1',
   },
   {

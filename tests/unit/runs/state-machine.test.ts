@@ -5,7 +5,7 @@ import { ACTIVE, isLive, transition } from '../../../runs/engine/run/state-machi
 
 const ERROR = skeinError('RUN_CANCELLED', { reason: 'a test' });
 const FINISHED = { kind: 'finished', outcome: { ok: true, value: 1 } };
-const BUSY = { isPaused: false, isCancelling: false, suspension: undefined };
+const BUSY = { isPaused: false, isCancelling: false, mayDefer: false, suspension: undefined };
 const IDLE = { ...BUSY, suspension: { wakeAtMs: 5_000 } };
 const PHASES = ['active', 'draining', 'decided', 'stopping', 'stopped'];
 
@@ -30,7 +30,7 @@ function inputsIn(state) {
     { kind: 'interrupt', error: ERROR },
     ...['pause', 'restart', 'handover'].map(drain),
   ];
-  const turns = [BUSY, IDLE, { ...IDLE, isPaused: true }].map(endTurn);
+  const turns = [BUSY, { ...BUSY, mayDefer: true }, IDLE, { ...IDLE, isPaused: true }].map(endTurn);
   if (isLive(state)) return [...always, ...turns, { kind: 'decide', end: FINISHED }];
   const writes = [written(), written(ERROR)];
   if (state.phase === 'stopping') return [...always, ...writes];
@@ -71,7 +71,7 @@ describe('an incarnation of a run', () => {
   it('does not write the outcome of a turn that is interrupted', () => {
     const decide = { kind: 'decide', end: FINISHED };
     const { kinds } = play(decide, { kind: 'interrupt', error: ERROR }, endTurn(BUSY));
-    expect(kinds).toEqual(['close', 'stopActor']);
+    expect(kinds).toEqual(['appendDeferred', 'close', 'stopActor']);
   });
 
   it('follows its long calls while it is paused, until it is resumed or cancelled', () => {
@@ -79,6 +79,12 @@ describe('an incarnation of a run', () => {
     expect(actionsOf({ isPaused: true })).not.toContain('detachLongCalls');
     expect(actionsOf({ isPaused: false })).toContain('detachLongCalls');
     expect(actionsOf({ isPaused: true, isCancelling: true })).toContain('detachLongCalls');
+  });
+
+  it('defers the events of a turn only while it is active', () => {
+    const deferrable = endTurn({ ...BUSY, mayDefer: true });
+    expect(play(deferrable).kinds).toEqual(['defer', 'executeCalls']);
+    expect(play(drain('restart'), deferrable).kinds.slice(-2)).toEqual(['append', 'executeCalls']);
   });
 
   it('is still handed over if it is paused afterwards', () => {
