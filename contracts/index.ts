@@ -282,6 +282,7 @@ export {
 export type { GoalOptions, GoalOutcome, PlannedGoal, PlanningReport } from './runs/goal.ts';
 export { checkIdempotencyKey, generatedKey, keyReused } from './runs/idempotency.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './runs/plan.ts';
+export { partitionOf, runIdForKey } from './runs/run-address.ts';
 export { cursorAfter, parseCursor, type RunPosition } from './runs/run-cursor.ts';
 export {
   FILTER_STATES,

@@ -176,7 +176,7 @@ export {
   StreamPollSchema,
 } from './streams/stream-page.ts';
 export { type ConnectedReplica, ConnectedTools } from './tools/connected-tools.ts';
-export { type ReplicaGrant, readLines } from './tools/replica-hub.ts';
+export type { ReplicaGrant } from './tools/replica-hub.ts';
 export { refusalOfReplica } from './tools/replica-messages.ts';
 export { ambiguityOf, timesWarning } from './triggers/cron.ts';
 export type { Schedule, Schedules, ScheduleView } from './triggers/cron-schedules.ts';

@@ -37,7 +37,9 @@ export async function connect<Workflows = Workflow>(
     await node?.release();
     throw thrown;
   });
-  const clients = new TenantClients(connection, key, options.timeoutMs);
+  const clients = new TenantClients(connection, key, options.timeoutMs, () =>
+    publication.sockets?.(),
+  );
   const own = clients.open(publication);
 
   /** Requests end after the tools, because a tool that is finishing may still send some. */

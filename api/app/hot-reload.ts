@@ -5,6 +5,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { limitConcurrency } from '../../contracts/scheduling/concurrency.ts';
+import type { NodeSockets } from './node-sockets.ts';
 import type { ConnectOptions } from './options.ts';
 import { processMap } from './process-state.ts';
 import type { Publication } from './publication.ts';
@@ -67,6 +68,10 @@ class ReloadedPublication implements Publication {
   async deployment(): Promise<string | undefined> {
     await this.#refresh('published');
     return this.#current?.deployment();
+  }
+
+  sockets(): NodeSockets | undefined {
+    return this.#current?.sockets?.();
   }
 
   async redeploy(): Promise<void> {

@@ -1,17 +1,23 @@
 /** Makes one version of an application available: deploys its workflows and serves its tools. */
 import { formatDeployment } from '../../contracts/tenants/deployment.ts';
+import { inEmptyContext } from '../../host/async-context.ts';
 import type { Connection } from '../client/connection.ts';
 import { isForeign } from '../client/http-error.ts';
+import { REQUEST_SOCKET } from '../client/socket-protocol.ts';
 import { deploy } from './deploy.ts';
+import { NodeSockets } from './node-sockets.ts';
+import { socketOpener } from './open-socket.ts';
 import type { ConnectOptions } from './options.ts';
 import { Requests } from './requests.ts';
-import { report, serveTools, toolSetOf } from './tools/serve-tools.ts';
+import { report, type ServeOptions, serveTools, toolSetOf } from './tools/serve-tools.ts';
 
 export interface Publication {
   /** Resolves to the deployment that new runs use, as `NAME@VERSION`. */
   deployment(): Promise<string | undefined>;
   /** Uploads the workflows again, after the cluster has deleted their version. */
   redeploy(): Promise<void>;
+  /** Returns the request sockets, if the application is a replica. */
+  sockets?(): NodeSockets | undefined;
   /** Finishes the tool calls in flight, and takes no further ones. */
   close(): Promise<void>;
 }
@@ -37,7 +43,7 @@ export async function publish(
   // An embedded node calls the tools itself.
   const isReplica = options.url !== undefined && (tools.size > 0 || deployed);
   const replica = isReplica
-    ? await serveTools(connection, {
+    ? await connectReplica(connection, {
         key,
         tools,
         name: name ?? deployed?.name ?? 'app',
@@ -52,8 +58,29 @@ export async function publish(
     redeploy: async () => {
       deployed = await deployed?.redeploy();
     },
+    sockets: () => replica?.sockets,
     close: async () => replica?.close(),
   };
+}
+
+/** Only a replica has request sockets. It is a long-lived process, and its path to the nodes passes WebSockets. */
+async function connectReplica(
+  connection: Connection,
+  options: ServeOptions,
+): Promise<Pick<Publication, 'close'> & { readonly sockets: NodeSockets }> {
+  const open = await socketOpener(connection, options.key);
+  // A program may connect while it serves a request, whose async context the sockets must not keep.
+  const sockets = inEmptyContext(
+    () => new NodeSockets(connection.urls, (url, events) => open(url, REQUEST_SOCKET.path, events)),
+  );
+  await sockets.settled();
+  const served = await serveTools({ connection, open, sockets }, options).catch(
+    (thrown: unknown) => {
+      sockets.close();
+      throw thrown;
+    },
+  );
+  return { sockets, close: () => served.close().finally(() => sockets.close()) };
 }
 
 /** Checks the URL and the key. A wrong URL looks like an outage, so it is reported long before the timeout. */

@@ -1,10 +1,13 @@
 /** Sends the requests of an application, and repeats them while nodes are unavailable or busy. */
 import { inEmptyContext } from '../../host/async-context.ts';
-import { type Connection, requestError } from '../client/connection.ts';
+import { type Connection, type HttpRequest, requestError } from '../client/connection.ts';
 import { isNodeFailure, requestBody, SkeinHttpError } from '../client/http-error.ts';
+import { TENANT_HEADER } from '../client/protocol.ts';
 import { keyHeader, traceHeaders } from '../client/request-parts.ts';
 import type { Permit } from '../client/request-queue.ts';
 import { abortAfter, backoffMs } from '../client/waiting.ts';
+import type { NodeSockets, RunAddress } from './node-sockets.ts';
+import { SOCKET_BODY_LENGTH_MAX, type SocketCall } from './request-socket.ts';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 /** A node that is silent for this long is left for the next. The limit doubles for a slow request. */
@@ -29,6 +32,16 @@ export interface AppRequest {
   readonly until?: AbortSignal;
   /** Called with each error after which the request is repeated. */
   readonly onRetry?: (error: SkeinHttpError) => void;
+  /** Set if a request socket can carry the request. */
+  readonly onSocket?: Pick<SocketCall, 'onOutput'> & { readonly address: RunAddress | undefined };
+}
+
+/** One attempt of a request. */
+interface Sent {
+  readonly url: string;
+  readonly answer: Promise<unknown>;
+  /** Releases what the attempt holds, after it has been aborted. */
+  readonly cancel?: () => void;
 }
 
 export const appClosed = (): SkeinHttpError =>
@@ -45,10 +58,17 @@ export class Requests {
   readonly timeoutMs: number;
   readonly #connection: Connection;
   readonly #key: string;
+  readonly #sockets: () => NodeSockets | undefined;
   readonly #open = new Set<Promise<unknown>>();
   #isClosed = false;
 
-  constructor(connection: Connection, key: string, timeoutMs = DEFAULT_TIMEOUT_MS) {
+  constructor(
+    connection: Connection,
+    key: string,
+    timeoutMs = DEFAULT_TIMEOUT_MS,
+    sockets: () => NodeSockets | undefined = () => undefined,
+  ) {
+    this.#sockets = sockets;
     this.#connection = connection;
     this.#key = key;
     this.timeoutMs = timeoutMs;
@@ -85,7 +105,7 @@ export class Requests {
     const leftMs = (): number => deadlineMs - performance.now();
     let attemptMs = Math.min(FIRST_ATTEMPT_MS, this.timeoutMs);
 
-    const attempt = async (permit: Permit): Promise<unknown> => {
+    const attempt = async (permit: Permit, isFirst: boolean): Promise<unknown> => {
       until?.throwIfAborted();
       // The time in the queue counts only if an outage has lasted throughout, so that a large burst succeeds.
       const outage = permit.outageSince(calledMs, this.timeoutMs);
@@ -93,18 +113,24 @@ export class Requests {
         deadlineMs = 0;
         throw outage;
       }
-      const { url } = this.#connection;
       const controller = new AbortController();
       const { signal } = controller;
       const abort = (): void => controller.abort();
       until?.addEventListener('abort', abort);
+      // A retry goes by HTTP, which fails over from one URL to the next.
+      const {
+        url,
+        answer: sent,
+        cancel,
+      } = (isFirst && this.#sendOnSocket(request, body, headers)) ||
+      this.#sendByHttp({ path, body, headers, signal });
       try {
-        const sent = this.#connection.sendTo(url, this.#key, { path, body, headers, signal });
         const limitMs = holdMs + Math.min(attemptMs, Math.max(FIRST_ATTEMPT_MS, leftMs()));
-        const answer = await abortAfter(limitMs, controller, sent.then(jsonOf));
+        const answer = await abortAfter(limitMs, controller, sent);
         permit.answered();
         return answer;
       } catch (thrown) {
+        cancel?.();
         until?.throwIfAborted();
         if (signal.aborted) attemptMs = Math.min(ATTEMPT_MAX_MS, attemptMs * 2);
         throw this.#failed(permit, url, requestError(url, thrown, signal));
@@ -125,7 +151,7 @@ export class Requests {
       deadlineMs += performance.now() - queuedMs;
       try {
         // The permit is released before a retry, because a request that is behind may lift the refusal.
-        return await attempt(permit).finally(permit.release);
+        return await attempt(permit, failures === 0).finally(permit.release);
       } catch (thrown) {
         if (until?.aborted || !(thrown instanceof SkeinHttpError) || !thrown.retryable)
           throw thrown;
@@ -138,6 +164,25 @@ export class Requests {
         if (!isNodeFailure(thrown) || queue.answeredMs <= failedMs) throw thrown;
       }
     }
+  }
+
+  #sendByHttp(request: HttpRequest): Sent {
+    const { url } = this.#connection;
+    return { url, answer: this.#connection.sendTo(url, this.#key, request).then(jsonOf) };
+  }
+
+  #sendOnSocket(
+    { path, onSocket }: AppRequest,
+    body: string | undefined,
+    given: SocketCall['headers'],
+  ): Sent | undefined {
+    if (!onSocket || (body?.length ?? 0) > SOCKET_BODY_LENGTH_MAX) return undefined;
+    const { tenant, url: usualUrl } = this.#connection;
+    const chosen = this.#sockets()?.choose(onSocket.address, tenant, usualUrl);
+    if (!chosen) return undefined;
+    const headers = tenant === undefined ? given : { ...given, [TENANT_HEADER]: tenant };
+    const sent = chosen.socket.send({ path, body, headers, onOutput: onSocket.onOutput });
+    return { url: chosen.url, answer: sent.body, cancel: sent.cancel };
   }
 
   #failed(permit: Permit, url: string, error: SkeinHttpError): SkeinHttpError {

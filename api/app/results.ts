@@ -1,10 +1,12 @@
 /**
- * Waits for the results of runs. A few waits hold a request each, and learn of the end at once. All
- * others share one poll, so any number of them hold nothing on a node.
+ * Waits for the results of runs. The output of a short run follows the response to its start. A few other waits
+ * hold a request each, and learn of the end at once. The rest share one poll, so any number of them hold nothing on a node.
  */
 import { SkeinHttpError } from '../client/http-error.ts';
 import { pause } from '../client/waiting.ts';
 import type { RunResultView } from '../http/run-results.ts';
+import type { RunAddress } from './node-sockets.ts';
+import type { EarlyOutput } from './request-socket.ts';
 import { appClosed, type Requests } from './requests.ts';
 import { decodeValue, ownErrorOf } from './values.ts';
 
@@ -16,6 +18,15 @@ const POLL_MS = 100;
 const POLL_MAX_MS = 1_000;
 const RUNS_PER_POLL = 1_000;
 const UNPROCESSABLE = 422;
+
+export const isRunId = (id: string): boolean => /^run-[0-9a-f]{16}$/.test(id);
+const addressOfRun = (id: string): RunAddress => (isRunId(id) ? { run: id } : { key: id });
+
+const unlessAborted = <T>(work: Promise<T>, signal: AbortSignal): Promise<T> =>
+  new Promise((resolve, reject) => {
+    signal.addEventListener('abort', () => reject(signal.reason));
+    work.then(resolve, reject);
+  });
 
 export class Results {
   readonly #requests: Pick<Requests, 'send'>;
@@ -29,14 +40,16 @@ export class Results {
     this.#requests = requests;
   }
 
-  /** Implements `RunHandle.result`. */
-  async of(id: string, signal?: AbortSignal): Promise<unknown> {
+  /** Implements `RunHandle.result`. `early` is the output that may follow the response to the run's start. */
+  async of(id: string, signal?: AbortSignal, early?: Promise<EarlyOutput>): Promise<unknown> {
     signal?.throwIfAborted();
     const wait = new AbortController();
     const abort = (): void => wait.abort(signal?.reason);
     signal?.addEventListener('abort', abort);
     this.#waits.add(wait);
     try {
+      const known = early && (await unlessAborted(early, wait.signal));
+      if (known) return decodeValue(known.output);
       const { run, output, error } = await this.#finished(id, wait.signal);
       if (!error) return decodeValue(output);
       const problem = { ...error, run, status: UNPROCESSABLE, retryable: false };
@@ -57,7 +70,8 @@ export class Results {
       const holdMs = this.#held < heldMax ? HOLD_MS : 0;
       const path = `/v1/runs/${encodeURIComponent(id)}/result?waitMs=${holdMs}`;
       if (holdMs > 0) this.#held++;
-      const view = await this.#requests.send<RunResultView>({ path, holdMs, until }).finally(() => {
+      const request = { path, holdMs, until, onSocket: { address: addressOfRun(id) } };
+      const view = await this.#requests.send<RunResultView>(request).finally(() => {
         if (holdMs > 0) this.#held--;
       });
       if (view.isFinished) return view;

@@ -7,10 +7,11 @@ import { MINIMAL_ANSWER } from '../client/protocol.ts';
 import type { RunView } from '../http/run-views.ts';
 import { continuedMessageIn } from './chat-continuation.ts';
 import { chatResponse, nothingToResume } from './chat-response.ts';
+import { EarlyResult } from './early-result.ts';
 import { checkFields, checkText, shown } from './options.ts';
 import type { Publication } from './publication.ts';
 import { type AppRequest, newIdempotencyKey, type Requests } from './requests.ts';
-import { Results } from './results.ts';
+import { isRunId, Results } from './results.ts';
 import type { Streams } from './streams.ts';
 import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
 import { isNotDeployed } from './upload.ts';
@@ -62,6 +63,13 @@ export class AppRuns {
       trace: activeTrace(),
     };
     const idempotencyKey = id === undefined ? newIdempotencyKey() : undefined;
+    const early = new EarlyResult();
+    const runKey = id ?? idempotencyKey;
+    // The run of a business key may exist already, under any ID.
+    const onSocket =
+      key === undefined && runKey !== undefined
+        ? { address: { key: runKey }, onOutput: early.expect }
+        : { address: undefined };
     const send = async (): Promise<Pick<RunView, 'id'>> => {
       const deployment = await this.#publication?.deployment();
       return this.#requests.send({
@@ -69,6 +77,7 @@ export class AppRuns {
         body: { ...body, deployment },
         idempotencyKey,
         headers: { prefer: MINIMAL_ANSWER },
+        onSocket,
       });
     };
     const run = await send().catch(async (thrown: unknown) => {
@@ -76,12 +85,12 @@ export class AppRuns {
       await this.#publication?.redeploy();
       return send();
     });
-    return this.handle(id ?? run.id, true);
+    return this.handle(id ?? run.id, early);
   }
 
-  /** Implements `App.run`. `isStarted` marks the handle that `start` returns. */
-  handle(id: string, isStarted = false): RunHandle {
-    if (!/^run-[0-9a-f]{16}$/.test(id) && !isCallerId(id))
+  /** Implements `App.run`. Only the handle that `start` returns has `early`. */
+  handle(id: string, early?: EarlyResult): RunHandle {
+    if (!isRunId(id) && !isCallerId(id))
       throw invalidArgument('id', shown(id), 'the ID of a run, as a string');
     const requests = this.#requests;
     const path = `/v1/runs/${encodeURIComponent(id)}`;
@@ -91,12 +100,12 @@ export class AppRuns {
         checkFields('result', options, ['signal']);
         if (options.signal !== undefined && !(options.signal instanceof AbortSignal))
           throw invalidArgument('signal', shown(options.signal), 'an AbortSignal');
-        return this.#results.of(id, options.signal);
+        return this.#results.of(id, options.signal, early?.take());
       },
       stream: (options) => this.#streams.read(id, options),
       chatResponse: async (options = {}) => {
         checkFields('chatResponse', options, ['resume']);
-        const { resume: isResumed = !isStarted } = options;
+        const { resume: isResumed = !early } = options;
         if (typeof isResumed !== 'boolean')
           throw invalidArgument('resume', shown(isResumed), 'true or false');
         return requests.send<RunView>({ path }).then(({ input }) => {

@@ -23,6 +23,7 @@ export class TenantClients {
   readonly #connection: Connection;
   readonly #key: string;
   readonly #timeoutMs: number | undefined;
+  readonly #sockets: Publication['sockets'];
   /** A tenant's handles and open requests refer to its connection. Without those, it takes no memory. */
   readonly #connections = new Map<string, WeakRef<Connection>>();
   readonly #opened = new WeakMap<Connection, Opened>();
@@ -31,7 +32,13 @@ export class TenantClients {
   });
   #isClosed = false;
 
-  constructor(connection: Connection, key: string, timeoutMs: number | undefined) {
+  constructor(
+    connection: Connection,
+    key: string,
+    timeoutMs: number | undefined,
+    sockets?: Publication['sockets'],
+  ) {
+    this.#sockets = sockets;
     this.#connection = connection;
     this.#key = key;
     this.#timeoutMs = timeoutMs;
@@ -39,7 +46,7 @@ export class TenantClients {
 
   /** Without a publication, runs start from the current version. */
   open(publication: Publication | undefined, connection = this.#connection): Opened {
-    const requests = new Requests(connection, this.#key, this.#timeoutMs);
+    const requests = new Requests(connection, this.#key, this.#timeoutMs, this.#sockets);
     const runs = new AppRuns(requests, publication, new Streams(connection));
     const client: TenantClient = {
       ...tenantApi(requests),

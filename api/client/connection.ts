@@ -123,6 +123,11 @@ export class Connection {
     return new Connection({ ...this.#options, tenant }, this);
   }
 
+  /** The tenant for which an admin key acts. */
+  get tenant(): string | undefined {
+    return this.#options.tenant;
+  }
+
   /** The node to use next. */
   get url(): string {
     return this.urls[this.#current.index] ?? '';

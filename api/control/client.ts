@@ -148,6 +148,11 @@ export class ControlClient {
     return client;
   }
 
+  /** Returns a client for one node of the group that this client reaches. */
+  nodeOfGroup(name: string): ControlClient {
+    return new ControlClient(join(this.#dataDir, 'nodes', name));
+  }
+
   /** Returns whether a process answers on the socket. `isFresh` bypasses the cached probe. */
   async isAnswering(isFresh = false): Promise<boolean> {
     if (isFresh) this.#aliveMs = Number.NEGATIVE_INFINITY;
@@ -263,8 +268,7 @@ export class ControlClient {
     // A stand-in node may know only its own runs.
     for (const name of this.#standIn === undefined ? [] : this.#nodes()) {
       if (followed.ok || followed.error.code !== 'RUN_NOT_FOUND') break;
-      const node = new ControlClient(join(this.#dataDir, 'nodes', name));
-      followed = await node.follow(runId, onEvent, signal);
+      followed = await this.nodeOfGroup(name).follow(runId, onEvent, signal);
     }
     return followed;
   }
@@ -332,15 +336,18 @@ export class ControlClient {
 
   /**
    * Opens the connection of a worker to the node, or to the nodes of a group in turn. Returns
-   * undefined if no node accepts it. A replica's connection has another `path`.
+   * undefined if no node accepts it. A replica's connection has another `path`, and may prefer a node by its name.
    */
   async openWorkerStream(
     origin: URLSearchParams,
     path = WORKER_STREAM_PATH,
+    preferred?: string,
   ): Promise<Duplex | undefined> {
     if (this.#direct) return this.#direct.openStream(path, origin);
-    const nodes = this.#nodes().map((name) => join(this.#dataDir, 'nodes', name));
-    const first = this.#workerStreams++ % Math.max(1, nodes.length);
+    const names = this.#nodes();
+    const nodes = names.map((name) => join(this.#dataDir, 'nodes', name));
+    const wanted = names.indexOf(preferred ?? '');
+    const first = wanted >= 0 ? wanted : this.#workerStreams++ % Math.max(1, nodes.length);
     for (const dataDir of [...nodes.slice(first), ...nodes.slice(0, first), this.#dataDir]) {
       if (!(await this.#isAlive(dataDir)).ok) continue;
       const stream = await upgradeConnection(controlSocket(dataDir).path, `${path}?${origin}`);

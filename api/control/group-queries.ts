@@ -57,6 +57,7 @@ import { type LogLine, runIn, type SpanRecord, withGaps } from '../../telemetry/
 import { ControlClient } from './client.ts';
 import { lastingClients, ownsRun } from './group-clients.ts';
 import type { GroupRuns } from './group-runs.ts';
+import { type ServingNode, servingNodeOf } from './run-owners.ts';
 
 /** One node's state and current activity. */
 export interface NodeSnapshot {
@@ -121,6 +122,16 @@ function clientsOf({ operator }: NodesOfGroup, call?: Call): readonly ControlCli
   const run = typeof body === 'object' && body && 'run' in body ? body.run : undefined;
   if (isRunId(run)) nodes.sort((a, b) => Number(ownsRun(b, run)) - Number(ownsRun(a, run)));
   return nodes.map(({ dataDir }) => lastingClient(dataDir));
+}
+
+/** Lists the nodes that a gateway may send requests to without the supervisor. */
+export function servingNodesOf({ operator }: NodesOfGroup): readonly ServingNode[] {
+  return operator
+    .nodes()
+    .filter(isServing)
+    .flatMap(({ node, name, facts }) =>
+      node !== null && facts?.partitions ? { ...servingNodeOf(node, facts), name } : [],
+    );
 }
 
 const noNode = () => failure('NODE_AWAY', { reason: 'no node in the group is ready' });

@@ -363,6 +363,14 @@ const REFUSALS: ReadonlySet<string> = new Set([
 /** Errors that mean the request never reached the node. */
 const NOT_DELIVERED: ReadonlySet<string> = new Set(['NODE_UNREACHABLE', 'NODE_UNRESPONSIVE']);
 
+/** Returns whether a start that is safe to repeat may succeed on another node of the group, or after a wait. */
+export const mayAnotherNodeStart = (error: SkeinError): boolean =>
+  REFUSALS.has(error.code) ||
+  NOT_DELIVERED.has(error.code) ||
+  NODE_LOST.has(error.code) ||
+  isOfOneNode(error);
+const NODE_LOST: ReadonlySet<string> = new Set(['NODE_AWAY', 'PEER_LOST', 'RUN_INTERRUPTED']);
+
 /** A halt that affects only this node leaves the others free to take the run. */
 function isOfOneNode({ code, details }: SkeinError): boolean {
   if (code !== 'HALTED') return false;

@@ -44,6 +44,9 @@ export const ACTOR_CALLS_PATH = '/v1/actor-calls';
 /** Checks the policy for a client of the HTTP API, starts its run, and reports on it. */
 export const RUN_STARTS_PATH = '/v1/run-starts';
 
+/** Lists the nodes that a process answers for, with their partitions. */
+export const RUN_OWNERS_PATH = '/v1/run-owners';
+
 /** What a client uses in place of the socket if the node is in its own process. */
 export interface DirectLink {
   /** Passes the body and the answer by reference, and never rejects. */
@@ -93,6 +96,13 @@ export const unknownRoute = (method: string | undefined, path: string): Failure 
 /** Returns whether a request was refused unread, because the node's release lacks its route. */
 export const isUnknownRoute = ({ code, details }: SkeinError): boolean =>
   code === 'ARGUMENT_INVALID' && Object(details).expected === KNOWN_ROUTE;
+
+/** Returns whether a node has refused a request because its schema lacks a field. */
+export function isUnknownToNode(answer: Result<unknown>): boolean {
+  if (answer.ok || answer.error.code !== 'ARGUMENT_INVALID') return false;
+  const { details } = answer.error;
+  return 'found' in details && /^unknown field \w+$/.test(String(details.found));
+}
 
 /** One line of the response to starting or following a run. */
 export type RunLine =

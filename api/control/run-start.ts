@@ -2,7 +2,14 @@
  * Authorises a run, starts it once, and reports on it. A gateway sends all of this to its node as one
  * request. It performs the steps itself only if it has a part in them, or the node lacks the route.
  */
-import { failure, type Result, type RunId, success, type TenantId } from '../../contracts/index.ts';
+import {
+  failure,
+  type Json,
+  type Result,
+  type RunId,
+  success,
+  type TenantId,
+} from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { IdempotentStarts, type RunEvent, type RunReport, runIdForKey } from '../../runs/index.ts';
 import type { ApiCall } from '../../runtime/index.ts';
@@ -21,6 +28,8 @@ export type RunStart = ControlRun & {
     /** How long the caller waits for the run to finish. The answer may come sooner. */
     readonly waitMs: number;
     readonly withReport: boolean;
+    /** How long the node waits for the output of a new run, after it has confirmed the start. It replaces `waitMs`. */
+    readonly outputMs?: number;
   };
 };
 
@@ -30,7 +39,12 @@ export interface StartedRun {
   readonly leftMs: number;
   /** Present if it was requested, no time is left, and the run could be read. */
   readonly report?: RunReport | undefined;
+  /** Present if the request has `outputMs`. It resolves to undefined if the caller must ask for the result. */
+  readonly output?: Promise<Json | undefined>;
 }
+
+/** The last line of the response. */
+type StartAnswer = Omit<StartedRun, 'output'> & { readonly value?: Json | undefined };
 
 /** Names the run before the answer, in case the connection is lost. */
 type Progress = { readonly named: RunId } | { readonly running: RunId };
@@ -61,9 +75,9 @@ const starts = new IdempotentStarts(realPorts.timers);
 /** Fails with POLICY_DENIED, with IDEMPOTENCY_KEY_REUSED, or if the run does not start. */
 export async function startWith(
   starter: RunStarter,
-  { start: { calls, once, waitMs, withReport }, ...run }: RunStart,
+  { start: { calls, once, waitMs, withReport, outputMs }, ...run }: RunStart,
   options: StartOptions,
-): Promise<Result<StartedRun>> {
+): Promise<Result<StartAnswer>> {
   const { signal, admit = (start) => start(), write } = options;
   const { tenant } = run;
   for (const call of calls) {
@@ -89,6 +103,10 @@ export async function startWith(
       })
     : submit(run));
   if (started.ok) write?.({ running: existing ?? started.value });
+  if (started.ok && outputMs !== undefined) {
+    const value = await stream.output(outputMs, signal);
+    return success({ runId: existing ?? started.value, leftMs: 0, value });
+  }
   const leftMs = await stream.watch(started.ok ? waitMs : 0);
   if (!started.ok) return started;
   const runId = existing ?? started.value;
@@ -142,21 +160,25 @@ async function send(
   left: AbortSignal,
 ): Promise<Result<StartedRun>> {
   const { clock } = realPorts;
-  const { once, waitMs } = request.start;
+  const { once, waitMs, outputMs } = request.start;
   const untilMs = clock.monotonicMs() + waitMs;
-  const heard: Partial<{ named: RunId; running: RunId } & StartedRun> = {};
+  const heard: Partial<{ named: RunId; running: RunId } & StartAnswer> = {};
   let isSent = false;
   const onSent = (): void => {
     isSent = true;
   };
   // The node drops a waiting repeat whose caller has left. Without a key, only the answer names the run.
   const signal = once && !left.aborted ? left : undefined;
-  const sent = await node.lines(RUN_STARTS_PATH, request, (line) => Object.assign(heard, line), {
-    signal,
-    onSent,
-    isFrequent: true,
-  });
+  const confirmed = Promise.withResolvers<Result<void>>();
+  const take = (line: object): void => {
+    Object.assign(heard, line);
+    if (outputMs !== undefined && heard.running) confirmed.resolve(success(undefined));
+  };
+  const ended = node.lines(RUN_STARTS_PATH, request, take, { signal, onSent, isFrequent: true });
+  const sent = await Promise.race([ended, confirmed.promise]);
   const { runId = heard.running, leftMs, report } = heard;
+  if (runId && outputMs !== undefined)
+    return success({ runId, leftMs: 0, output: ended.then(() => heard.value) });
   if (runId)
     return success({ runId, leftMs: leftMs ?? Math.max(0, untilMs - clock.monotonicMs()), report });
   if (!sent.ok && (!isSent || !isDisconnection(sent.error))) return sent;

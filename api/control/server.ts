@@ -14,6 +14,7 @@ import { PendingResponses, whenSent } from './pending-responses.ts';
 import { controlSocket, DISCONNECTED, RUN_STARTS_PATH, WORKING_DIR_HEADER } from './protocol.ts';
 import { routeOf } from './route-table.ts';
 import { pathParameters, type Route } from './routes/route.ts';
+import type { RunStart } from './run-start.ts';
 import {
   type ControlServer,
   listenForControl,
@@ -120,13 +121,27 @@ const needsGroup = (): Result<never> =>
 /** A drain does not wait for followers, because they can get the remaining events from another node. */
 const holdsDrain = ({ isLines, path }: Route): boolean => isLines && !path.endsWith('/follow');
 
+const awaitsOutput = ({ path }: Route, { body }: Call): boolean =>
+  path === RUN_STARTS_PATH && (body as RunStart).start.outputMs !== undefined;
+
 const channelHandler =
   (answer: Answerer, pending?: PendingResponses): ChannelHandler =>
   (path, body, signal, lines) => {
     const dispatch = dispatchTo((route, call) => {
       if (route.isLines && !lines) return undefined;
-      if (lines && holdsDrain(route)) pending?.add(lines.sent);
-      return answer(route, call);
+      if (!lines || !pending || !holdsDrain(route)) return answer(route, call);
+      if (!awaitsOutput(route, call)) {
+        pending.add(lines.sent);
+        return answer(route, call);
+      }
+      // The caller can get the output from another node, so a drain waits only until it knows of the start.
+      const started = Promise.withResolvers<void>();
+      pending.add(Promise.race([lines.sent, started.promise]));
+      const write = (line: object): void => {
+        call.write(line);
+        started.resolve();
+      };
+      return answer(route, { ...call, write });
     });
     return dispatch(path, body, { signal, write: lines?.write, isFrequent: true });
   };

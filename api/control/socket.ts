@@ -238,7 +238,12 @@ async function readBody(request: IncomingMessage, limit: BodyLimit): Promise<Res
     const found = `${UNDECODABLE} (${decoded.reason})`;
     return failure('ARGUMENT_INVALID', { argument: 'body', found, expected: 'JSON in UTF-8' });
   }
-  const parsed = parseJson(decoded.text);
+  return parseBodyText(decoded.text);
+}
+
+/** Fails with ARGUMENT_INVALID. */
+export function parseBodyText(text: string): Result<unknown> {
+  const parsed = parseJson(text);
   return parsed.ok ? parsed : failure('ARGUMENT_INVALID', jsonArgumentError('body', parsed.error));
 }
 

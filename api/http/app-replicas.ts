@@ -14,22 +14,23 @@ import {
   success,
   TOOL_PROTOCOL,
 } from '../../contracts/index.ts';
-import { type ConnectedReplica, readLines, refusalOfReplica } from '../../runs/index.ts';
-import { batchWrites } from '../control/batch-writes.ts';
+import { type ConnectedReplica, refusalOfReplica } from '../../runs/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import { REPLICA_STREAM_PATH } from '../control/protocol.ts';
+import { runOwnersOf } from '../control/run-owners.ts';
 import { type Caller, hasRole } from './api-keys.ts';
 import { permit } from './auth.ts';
 import type { SocketExchange, SocketRoute } from './extension.ts';
 import { KeyedSockets } from './keyed-sockets.ts';
 import { type Operation, operation } from './operation.ts';
+import { relayReplica } from './replica-relay.ts';
 import { withNodeNames } from './tenant-runs.ts';
 
 const ReplicaSchema = Type.Object(
   {
     id: Type.String(),
     name: Type.String({ description: 'The name of the application.' }),
-    node: Type.String({ description: 'The node that it is connected to.' }),
+    node: Type.String({ description: 'The node that it is connected to, or one of them.' }),
     deployment: Type.Union([Type.String(), Type.Null()]),
     tools: Type.Array(Type.String()),
     concurrency: Type.Integer(),
@@ -66,6 +67,8 @@ export function replicaRoute(
   ports: Pick<Ports, 'clock' | 'timers'>,
 ): SocketRoute {
   const sockets = new KeyedSockets(ports, REPLICAS_PER_KEY, 'replicas');
+  const shards = new KeyedSockets(ports, REPLICAS_PER_KEY, 'extra shards of replicas');
+  const { parameters } = TOOL_PROTOCOL;
   const handle = async (exchange: SocketExchange): Promise<Result<void>> => {
     const { request, socket, head, authenticate } = exchange;
     const caller = authenticate();
@@ -74,10 +77,15 @@ export function replicaRoute(
     // Replicas decide which version of a deployment is current, which a mere reader must not.
     if (!serves && !hasRole(role, 'runner'))
       return failure('ROLE_MISSING', { role: 'runner', has: role });
-    const counted = sockets.admit(caller.value.id, exchange);
+    const query = new URLSearchParams(request.url?.split('?')[1]);
+    const counted = (query.has(parameters.shard) ? shards : sockets).admit(
+      caller.value.id,
+      exchange,
+    );
     if (!counted.ok) return counted;
+    const acceptsLines = query.has(parameters.lines);
     const { WebSocketServer } = await import('ws');
-    const hub = await openHub(node, caller.value);
+    const hub = await openHub(node, caller.value, query.get(parameters.node));
     const endHub = (): void => void (hub.ok && hub.value.end());
     if (socket.destroyed) return success(endHub());
     socket.once('close', endHub);
@@ -85,7 +93,7 @@ export function replicaRoute(
     const server = new WebSocketServer({ ...settings, maxPayload: TOOL_PROTOCOL.messageBytes });
     server.handleUpgrade(request, socket, head, (replica) => {
       replica.on('error', () => socket.destroy());
-      if (hub.ok) relay(replica, socket, hub.value);
+      if (hub.ok) relayReplica({ replica, socket, hub: hub.value, acceptsLines });
       else refuse(replica, hub.error);
     });
     return success(undefined);
@@ -94,7 +102,11 @@ export function replicaRoute(
 }
 
 /** Fails with POLICY_DENIED or NODE_AWAY. */
-async function openHub(node: ControlClient, caller: Caller): Promise<Result<Duplex>> {
+async function openHub(
+  node: ControlClient,
+  caller: Caller,
+  preferred: string | null,
+): Promise<Result<Duplex>> {
   const { id: key, tenant } = caller;
   const { tools = [], tenants = [tenant] } = caller.serves ?? {};
   const permitted = await permit({ node, caller }, 'connectReplica', tenant);
@@ -105,7 +117,9 @@ async function openHub(node: ControlClient, caller: Caller): Promise<Result<Dupl
     tools: tools.join(' '),
     tenants: tenants.join(' '),
   });
-  const hub = permitted.ok && (await node.openWorkerStream(grant, REPLICA_STREAM_PATH));
+  const serving = preferred === null ? [] : await runOwnersOf(node).current();
+  const name = serving.find((each) => each.node === preferred)?.name;
+  const hub = permitted.ok && (await node.openWorkerStream(grant, REPLICA_STREAM_PATH, name));
   if (!hub) return failure('NODE_AWAY', { reason: 'no node accepts replicas now' });
   return success(hub.on('error', () => hub.destroy()));
 }
@@ -114,20 +128,4 @@ async function openHub(node: ControlClient, caller: Caller): Promise<Result<Dupl
 function refuse(replica: WebSocket, error: SkeinError): void {
   replica.send(JSON.stringify(refusalOfReplica(error)));
   replica.close();
-}
-
-function relay(replica: WebSocket, socket: Duplex, hub: Duplex): void {
-  // Automatic pongs would pile up for a client that pings and never reads.
-  replica.on('ping', (data) => socket.writableNeedDrain || replica.pong(data));
-  replica.on('message', (data) => {
-    batchWrites(hub);
-    // In valid JSON, a line break is only white space.
-    if (!hub.write(`${String(data).replaceAll('\n', '\r')}\n`)) replica.pause();
-  });
-  hub.on('drain', () => replica.resume());
-  hub.once('close', () => socket.end(() => socket.destroy()));
-  readLines({ onData: (receive) => hub.on('data', receive) }, (line) => {
-    batchWrites(socket);
-    replica.send(line);
-  });
 }

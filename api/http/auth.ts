@@ -74,7 +74,7 @@ function bearerOf(headers: IncomingMessage['headers']): string | undefined {
 }
 
 /** An EventSource cannot set headers, so its token is in the URL. */
-function tokenInUrl({ url = '' }: IncomingMessage): string | undefined {
+function tokenInUrl({ url = '' }: Pick<IncomingMessage, 'url'>): string | undefined {
   return new URLSearchParams(/\?.*/.exec(url)?.[0]).get('token') ?? undefined;
 }
 
@@ -86,7 +86,7 @@ export const hasActorToken = (request: IncomingMessage): boolean =>
  * `ActorTokens.callerOf` does.
  */
 export async function identify(
-  request: IncomingMessage,
+  request: Pick<IncomingMessage, 'url' | 'headers'>,
   settings: AuthSettings,
   tokens: ActorTokens,
 ): Promise<Result<Caller>> {

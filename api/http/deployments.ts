@@ -12,9 +12,8 @@ import {
   withOutcomes,
 } from '../../contracts/index.ts';
 import { DeployRequestSchema } from '../../contracts/schemas.ts';
-import { isUnknownRoute } from '../control/protocol.ts';
+import { isUnknownRoute, isUnknownToNode } from '../control/protocol.ts';
 import type { Caller } from './api-keys.ts';
-import { isUnknownToNode } from './earlier-nodes.ts';
 import { type Operation, operation, type Session } from './operation.ts';
 import { nameOf } from './tenant-runs.ts';
 

@@ -16,13 +16,6 @@ import type { TriggerRequest } from '../../runtime/index.ts';
 type Ask = <Answer>(request: TriggerRequest) => Promise<Result<Answer>>;
 export type SignedRequest = Omit<Extract<TriggerRequest, { kind: 'verifyWebhook' }>, 'kind'>;
 
-/** Returns whether a node has refused a request because its schema lacks a field. */
-export function isUnknownToNode(answer: Result<unknown>): boolean {
-  if (answer.ok || answer.error.code !== 'ARGUMENT_INVALID') return false;
-  const { details } = answer.error;
-  return 'found' in details && /^unknown field \w+$/.test(String(details.found));
-}
-
 /** Such a node checks the signature in one request, and publishes the event in another. */
 export async function receiveOnEarlierNode(
   ask: Ask,

@@ -2,9 +2,10 @@
  * Lets a server that is closing answer its open POST requests. A client that only saw its connection
  * close would not learn of its run, and many SDKs would repeat the request.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { type Timers, within } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
+import type { OpenResponse } from './request-limits.ts';
 
 const ANSWER_MS = 2_000;
 
@@ -13,7 +14,7 @@ class HeldRequests {
   #open = 0;
   #idle: PromiseWithResolvers<void> | undefined;
 
-  readonly track = ({ method }: IncomingMessage, response: ServerResponse): void => {
+  readonly track = ({ method }: Pick<IncomingMessage, 'method'>, response: OpenResponse): void => {
     if (method !== 'POST') return;
     this.#open++;
     response.once('close', () => {

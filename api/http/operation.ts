@@ -1,7 +1,7 @@
 /** Defines an operation of the HTTP API: its route, schemas, required role and handler. */
 import type { Static, TObject, TSchema } from 'typebox';
 import type { ActorMessage } from '../../actors/index.ts';
-import type { CorrelationId, Result, TraceHeaders } from '../../contracts/index.ts';
+import type { CorrelationId, Json, Result, TraceHeaders } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { ActorTokens } from './actor-tokens.ts';
 import type { Caller, Role } from './api-keys.ts';
@@ -27,6 +27,8 @@ export interface Session {
   readonly subject?: Record<string, string> | undefined;
   /** The ID in the response, if the operation has `isCorrelated`. */
   readonly correlationId?: CorrelationId | undefined;
+  /** Set if the client's connection can carry the output of a run after the response to its start. */
+  readonly sendOutput?: ((output: Promise<Json | undefined>) => void) | undefined;
 }
 
 /** A validated request. */
@@ -86,6 +88,8 @@ export interface Operation {
   readonly hasMinimalAnswer?: true;
   /** The operation accepts tokens, from any origin. Its handler must check their scope. */
   readonly takesToken?: true;
+  /** A request socket carries the operation too. Its body limit must exceed that of the socket's frames. */
+  readonly isOnSocket?: true;
   /** Marks a POST that changes nothing and so needs no policy check. */
   readonly isReadOnly?: true;
   /** Marks a POST that is also served for a tenant that is suspended, is being deleted or does not exist. */

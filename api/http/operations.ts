@@ -235,6 +235,7 @@ const OPERATIONS: readonly Operation[] = [
     query: WaitSchema,
     body: CreateRun,
     hasMinimalAnswer: true,
+    isOnSocket: true,
     takesIdempotencyKey: true,
     answer: RunSchema,
     maxBodyBytes: INPUT_BYTES,

@@ -1,8 +1,12 @@
 /** Limits on concurrent requests and on the size of their bodies. */
-import type { ServerResponse } from 'node:http';
 import { type Failure, failure, tenantOverload } from '../../contracts/index.ts';
 import type { BodyLimit } from '../control/socket.ts';
 import type { Caller } from './api-keys.ts';
+
+/** A response, which closes when it has been sent or its client has left. */
+export interface OpenResponse {
+  once(event: 'close', listener: () => void): unknown;
+}
 
 /** Open requests per tenant, including event streams and long polls. */
 const REQUESTS_MAX = 1_000;
@@ -16,7 +20,7 @@ export class RequestLimits {
   readonly #bytes = new Map<string, number>();
 
   /** Counts a request until its response closes. Fails with OVERLOADED. */
-  enter({ tenant }: Pick<Caller, 'tenant'>, response: ServerResponse): Failure | undefined {
+  enter({ tenant }: Pick<Caller, 'tenant'>, response: OpenResponse): Failure | undefined {
     const open = this.#open.get(tenant) ?? 0;
     if (open >= REQUESTS_MAX) return tenantOverload(tenant, REQUESTS_MAX, 'concurrent requests');
     this.#open.set(tenant, open + 1);
@@ -34,7 +38,7 @@ export class RequestLimits {
    */
   bodyLimit(
     { tenant }: Pick<Caller, 'tenant'>,
-    response: ServerResponse,
+    response: OpenResponse,
     mostBytes: number,
   ): BodyLimit {
     let taken = 0;

@@ -32,7 +32,8 @@ export const callerTraceOf = (headers: IncomingHttpHeaders): TraceHeaders | unde
 
 /** A request that has been answered. */
 export interface ServedRequest {
-  readonly response: ServerResponse;
+  /** The ID that `correlate` has given to it. */
+  readonly correlationId: string | undefined;
   /** The method and the path pattern. */
   readonly route: { readonly method: string; readonly path: string };
   readonly tenant: string;
@@ -77,7 +78,7 @@ export class RequestTracing {
 
   /** Records a request that is part of a caller's trace, or whose correlation ID would otherwise find nothing. */
   served({
-    response,
+    correlationId: given,
     route,
     tenant,
     subject,
@@ -87,7 +88,6 @@ export class RequestTracing {
     error,
   }: ServedRequest): void {
     if (!callerTrace && (!error || OF_TURNS.has(error.code))) return;
-    const given = correlationIdOf(response);
     if (!callerTrace && !given) return;
     const caller = callerTrace?.traceparent;
     this.#batch.push({

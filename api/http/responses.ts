@@ -125,16 +125,22 @@ function mistakesOf({ details }: SkeinError): Pick<Problem, 'problems' | 'line' 
 
 /** Tells the client when to retry, and which quota it has exceeded. */
 export function setRetryHeaders(response: ServerResponse, error: SkeinError): void {
-  if (!error.retryable) return;
+  for (const [name, value] of Object.entries(retryHeadersOf(error)))
+    response.setHeader(name, value);
+}
+
+export function retryHeadersOf(error: SkeinError): Readonly<Record<string, string>> {
+  if (!error.retryable) return {};
   const nowMs = realPorts.clock.wallMs();
   const { untilMs = 0, retryAfterMs = untilMs - nowMs } = error.details as {
     readonly untilMs?: number;
     readonly retryAfterMs?: number;
   };
-  const headers = rateLimitHeaders(error, nowMs) ?? {
-    'retry-after': String(Math.max(1, Math.ceil(retryAfterMs / 1_000))),
-  };
-  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
+  return (
+    rateLimitHeaders(error, nowMs) ?? {
+      'retry-after': String(Math.max(1, Math.ceil(retryAfterMs / 1_000))),
+    }
+  );
 }
 
 /** Sends an error as a problem document. */

@@ -64,7 +64,7 @@ function idIn(path: string, { before, after }: Entry<unknown>): string | undefin
 }
 
 /** Returns the path of a request, without its query. */
-export function pathOf({ url = '/' }: IncomingMessage): string {
+export function pathOf({ url = '/' }: Pick<IncomingMessage, 'url'>): string {
   const queryAt = url.indexOf('?');
   return queryAt < 0 ? url : url.slice(0, queryAt);
 }

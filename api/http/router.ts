@@ -57,6 +57,8 @@ import { problemOf, sendConsoleFile, sendEventData, sendJson, sendProblem } from
 import { pathOf, RouteTable, takeId } from './route-table.ts';
 import { EventStreams } from './run-events-sse.ts';
 import { READ_RUN_STREAM } from './run-streams.ts';
+import type { ServeSocketRequest } from './socket-request.ts';
+import { socketRouter } from './socket-router.ts';
 import { serveEventStream } from './subscription-sse.ts';
 import type { Subscribe } from './subscription-websocket.ts';
 import type { Subscriptions, SubscriptionTarget } from './subscriptions.ts';
@@ -109,6 +111,8 @@ export interface Router {
   readonly onRequest: RequestListener;
   /** Serves a request for which `isWebSocketSubscription` holds. */
   readonly onWebSocket: Subscribe;
+  /** Serves a request that has arrived on a request socket. */
+  readonly onSocketRequest: ServeSocketRequest;
   /** Every route that `onRequest` serves. */
   readonly routes: readonly { readonly method: string; readonly path: string }[];
 }
@@ -145,7 +149,9 @@ export function createRouter(options: RouterOptions): Router {
     );
   }
 
-  async function callerOf(request: IncomingMessage): Promise<Result<Caller>> {
+  async function callerOf(
+    request: Pick<IncomingMessage, 'url' | 'headers'>,
+  ): Promise<Result<Caller>> {
     const caller = await identify(request, auth, tokens);
     return caller.ok ? tenants.actingAs(caller.value, request.headers) : caller;
   }
@@ -174,6 +180,7 @@ export function createRouter(options: RouterOptions): Router {
       signal,
       callerTrace,
       subject: session.subject,
+      sendOutput: session.sendOutput,
       query,
       body,
       idempotencyKey,
@@ -199,6 +206,27 @@ export function createRouter(options: RouterOptions): Router {
     };
   }
 
+  async function perform(
+    operation: Operation,
+    session: Session,
+    name: string,
+    validated: Validated,
+  ): Promise<Result<unknown>> {
+    const { caller } = session;
+    let isPolicyChecked = operation.method !== 'POST' || operation.isReadOnly === true;
+    const refused =
+      !isPolicyChecked && !operation.ignoresTenantState && (await tenants.refuseChange(caller));
+    if (refused) return refused;
+    const request = requestOf(operation, session, name, validated, () => {
+      isPolicyChecked = true;
+    });
+    const run = () => operation.handle(request as ApiRequest<never, never>);
+    const result = await (operation.isCostly ? costly.take(caller.tenant, run) : run());
+    if (result.ok)
+      invariant(isPolicyChecked, `${operation.id} checks the policy before it changes anything`);
+    return result;
+  }
+
   function operationHandler(operation: Operation): GuardedRoute['handle'] {
     const validate = validatorFor(operation);
     return async (outgoing, session, name) => {
@@ -211,17 +239,8 @@ export function createRouter(options: RouterOptions): Router {
       );
       const validated = await validate(incoming, { ...bound, advice: operation.bodyAdvice });
       if (!validated.ok) return validated;
-      let isPolicyChecked = operation.method !== 'POST' || operation.isReadOnly === true;
-      const refused =
-        !isPolicyChecked && !operation.ignoresTenantState && (await tenants.refuseChange(caller));
-      if (refused) return refused;
-      const request = requestOf(operation, session, name, validated.value, () => {
-        isPolicyChecked = true;
-      });
-      const run = () => operation.handle(request as ApiRequest<never, never>);
-      const result = await (operation.isCostly ? costly.take(caller.tenant, run) : run());
+      const result = await perform(operation, session, name, validated.value);
       if (!result.ok) return result;
-      invariant(isPolicyChecked, `${operation.id} checks the policy before it changes anything`);
       if (result.value instanceof EventData) return sendEventData(outgoing, result.value.lines);
       if (operation.answer !== null) return sendJson(outgoing, operation.status, result.value);
       if (SUBSCRIPTIONS.routes.includes(operation))
@@ -389,7 +408,7 @@ export function createRouter(options: RouterOptions): Router {
     const error = failed?.error;
     const status = error ? problemOf(error).status : response.statusCode;
     tracing.served({
-      response,
+      correlationId,
       route,
       tenant: caller.tenant,
       subject,
@@ -445,7 +464,16 @@ export function createRouter(options: RouterOptions): Router {
     WEBHOOK_ROUTE,
     { method: 'GET', path: OPENAPI_PATH },
   ];
-  return { onRequest, onWebSocket, routes };
+  const onSocketRequest = socketRouter({
+    operations,
+    context,
+    limits,
+    tracing,
+    clock: ports.clock,
+    callerOf,
+    perform,
+  });
+  return { onRequest, onWebSocket, onSocketRequest, routes };
 }
 
 function noRoute(response: ServerResponse, path: string, allowed: readonly string[]): Failure {

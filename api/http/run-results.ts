@@ -5,6 +5,7 @@ import { closed, isRunId, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { RunReport, RunSummary, StreamPage } from '../../runs/index.ts';
 import { RUN_STREAM_PATH } from '../control/protocol.ts';
+import { runOwnersOf } from '../control/run-owners.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
 import { RunSummarySchema, StackSchema, ThrownValueSchema, viewOf } from './run-views.ts';
 import { awaitedRun, isFinished, runIdFor, WaitSchema } from './tenant-runs.ts';
@@ -64,7 +65,7 @@ async function polledResult(
   do {
     const waitMs = Math.min(POLL_MS, leftMs());
     const poll = { run, tenant: caller.tenant, waitMs, isEndOnly: true };
-    const page = await node.postFrequent<StreamPage>(RUN_STREAM_PATH, poll);
+    const page = await runOwnersOf(node).read<StreamPage>(run, RUN_STREAM_PATH, poll);
     if (!page.ok) return undefined;
     run = page.value.run;
     const { end } = page.value;
@@ -83,6 +84,7 @@ export const RUN_RESULT_OPERATIONS: readonly Operation[] = [
     summary: 'Returns the output or the error of a run, or of its latest continuation.',
     query: WaitSchema,
     answer: RunResultSchema,
+    isOnSocket: true,
     handle: async (request) => {
       const { clock } = realPorts;
       const untilMs = clock.monotonicMs() + (request.query.waitMs ?? 0);

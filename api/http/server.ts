@@ -111,7 +111,6 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     longLived[kind] = open;
     connections.setLongLived(longLived.subscriptions + longLived.sockets);
   };
-  const sockets = new SocketRoutes(socketRoutesOf(node, ports, mounted), auth, countOf('sockets'));
   const subscriptions = new Subscriptions({
     node,
     ports,
@@ -129,6 +128,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     extensions,
     mounted,
   });
+  const socketRoutes = socketRoutesOf(node, ports, mounted, router.onSocketRequest);
+  const sockets = new SocketRoutes(socketRoutes, auth, countOf('sockets'));
   const webSockets = new WebSocketSubscriptions(router.onWebSocket, ports.timers);
   const settings = {
     ...LIMITS,

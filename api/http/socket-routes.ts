@@ -6,16 +6,20 @@ import type { ControlClient } from '../control/client.ts';
 import { replicaRoute } from './app-replicas.ts';
 import { type AuthSettings, checkHostAndOrigin, holderOfKey, loadKey } from './auth.ts';
 import type { MountedExtension, SocketRoute } from './extension.ts';
+import { requestSocketRoute } from './request-socket.ts';
 import { problemOf } from './responses.ts';
 import { pathOf } from './route-table.ts';
+import type { ServeSocketRequest } from './socket-request.ts';
 
-/** Returns the built-in route, followed by those of the extensions. */
+/** Returns the built-in routes, followed by those of the extensions. */
 export const socketRoutesOf = (
   node: ControlClient,
   ports: Pick<Ports, 'clock' | 'timers'>,
   mounted: readonly MountedExtension[],
+  serve: ServeSocketRequest,
 ): readonly SocketRoute[] => [
   replicaRoute(node, ports),
+  requestSocketRoute({ node, ports, serve }),
   ...mounted.flatMap((each) => each.socketRoutes ?? []),
 ];
 

@@ -39,17 +39,15 @@ import {
 import type { ApiCall, Tenant } from '../../runtime/index.ts';
 import type { ControlClient, ControlRun } from '../control/client.ts';
 import { nodeNames, renameNodes } from '../control/members.ts';
+import { startAtOwner } from '../control/owner-start.ts';
 import { actOnRun } from '../control/run-actions.ts';
-import {
-  type RunStart,
-  type StartedRun,
-  type StartOptions,
-  startThrough,
-} from '../control/run-start.ts';
+import { runOwnersOf } from '../control/run-owners.ts';
+import type { RunStart, StartedRun, StartOptions } from '../control/run-start.ts';
 import type { Caller } from './api-keys.ts';
 import { apiCallOf, permit } from './auth.ts';
 import { contextOf } from './caller-context.ts';
 import { heldRequestsOf } from './held-requests.ts';
+import type { Session } from './operation.ts';
 import type { Quotas } from './quotas.ts';
 import { failedStart, namingRun, runContinues } from './repeat-advice.ts';
 import { KEY_LABEL } from './run-views.ts';
@@ -64,15 +62,12 @@ const readRun = (
   run: string,
   orContinuation?: true,
 ): Promise<Result<RunReport>> =>
-  coalescerFor(node).ask(`${tenant} ${orContinuation} ${run}`, () =>
-    node.postFrequent<RunReport>('/v1/queries', {
-      kind: 'run',
-      run,
-      withOutput: true,
-      tenant,
-      orContinuation,
-    }),
-  );
+  coalescerFor(node).ask(`${tenant} ${orContinuation} ${run}`, () => {
+    const query = { kind: 'run', run, withOutput: true, tenant, orContinuation };
+    return isRunId(run)
+      ? runOwnersOf(node).read<RunReport>(run, '/v1/queries', query)
+      : node.postFrequent<RunReport>('/v1/queries', query);
+  });
 
 /**
  * Reads a run of the caller's tenant by its run ID, the caller's own ID or its correlation ID. Fails with
@@ -165,6 +160,7 @@ interface StartRequest extends TenantAccess {
   readonly signal: AbortSignal;
   /** Receives the run's events until the client disconnects. */
   readonly onEvent?: (event: RunEvent) => void;
+  readonly sendOutput?: Session['sendOutput'];
 }
 
 /**
@@ -186,7 +182,7 @@ export async function startAndReport(args: StartRequest): Promise<Result<RunRepo
 }
 
 async function startAndWait(args: StartRequest, withReport: boolean): Promise<Result<StartedRun>> {
-  const { caller, node, quotas, body, signal, onEvent } = args;
+  const { caller, node, quotas, body, signal, onEvent, sendOutput } = args;
   const request = runStartOf(args, withReport);
   if (!request.ok) {
     // The audit log has refused requests too, and a denial comes before any other error.
@@ -200,9 +196,11 @@ async function startAndWait(args: StartRequest, withReport: boolean): Promise<Re
   const admit: StartOptions['admit'] = quotas.admitsAll(quota)
     ? undefined
     : (start) => quotas.admit(quota, start);
-  const started = await startThrough(node, request.value, { signal, admit, onEvent });
+  const wantsOutput = sendOutput !== undefined && !withReport;
+  const started = await startAtOwner(node, request.value, { signal, admit, onEvent }, wantsOutput);
   if (!started.ok) return refusalOf(args, started.error);
-  const { runId, leftMs } = started.value;
+  const { runId, leftMs, output } = started.value;
+  if (output) sendOutput?.(output);
   // A repeated start is in another trace than its run, to which only this attribute leads.
   if (args.subject) args.subject['skein.run'] = runId;
   return success({ ...started.value, runId: await waitForRun(args, runId, leftMs) });

@@ -17,8 +17,8 @@ import {
 import { realPorts } from '../../host/index.ts';
 import type { TriggerRequest } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
+import { isUnknownToNode } from '../control/protocol.ts';
 import { contextOf } from './caller-context.ts';
-import { isUnknownToNode } from './earlier-nodes.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
 
 export const askTriggers = <Answer>(

@@ -12,10 +12,13 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { MINIMAL_ANSWER } from '../client/protocol.ts';
-import { type BodyLimit, readChecked } from '../control/socket.ts';
+import { type BodyLimit, checkBody, parseBodyText, readChecked } from '../control/socket.ts';
 import type { ApiRequest, Operation } from './operation.ts';
+import type { SocketRequest } from './socket-request.ts';
 
 export type Validated = Pick<ApiRequest, 'query' | 'body' | 'idempotencyKey' | 'prefersMinimal'>;
+/** An HTTP request, or one whose body has arrived as a text. */
+type Request = IncomingMessage | Pick<SocketRequest, 'url' | 'headers' | 'body'>;
 type Check = ReturnType<typeof checker>;
 
 export const acceptAny: Check = (value) => ({ ok: true, value });
@@ -31,14 +34,14 @@ const invalid = (argument: string, mismatch: { found: string; expected: string }
 /** Returns a function that reads a request for this operation. It fails with ARGUMENT_INVALID or OVERLOADED. */
 export function validatorFor(
   operation: Operation,
-): (request: IncomingMessage, bound: BodyLimit) => Promise<Result<Validated>> {
+): (request: Request, bound: BodyLimit) => Promise<Result<Validated>> {
   const readQuery = queryReader(operation);
-  const checkBody = operation.body ? checker(operation.body) : checkNoBody;
+  const check = operation.body ? checker(operation.body) : checkNoBody;
   return async (request, bound) => {
     const idempotencyKey = request.headers['idempotency-key']?.toString();
     const query = checkIdempotencyKey(idempotencyKey, 'Idempotency-Key') ?? readQuery(request);
     if (!query.ok) return query;
-    const body = await readBoundedBody(request, operation.method, checkBody, bound);
+    const body = await readBoundedBody(request, operation.method, check, bound);
     if (!body.ok) return body;
     const prefersMinimal = request.headers.prefer
       ?.toString()
@@ -48,7 +51,7 @@ export function validatorFor(
   };
 }
 
-function queryReader({ query: schema }: Operation): (request: IncomingMessage) => Result<unknown> {
+function queryReader({ query: schema }: Operation): (request: Request) => Result<unknown> {
   const check = schema ? checker(schema) : checkEmpty;
   const typeOf = (name: string): unknown => Object(schema?.properties[name]).type;
   return ({ url = '' }) => {
@@ -86,7 +89,7 @@ export function lastEventIdOf(request: IncomingMessage): Result<number | undefin
 
 /** Reads a JSON body. Its size and depth are limited before `check` runs, because schema validation recurses. */
 export async function readBoundedBody(
-  request: IncomingMessage,
+  request: Request,
   method: string,
   check: Check,
   bound: BodyLimit,
@@ -96,6 +99,15 @@ export async function readBoundedBody(
     tooComplex = refuseTooComplex(value);
     return tooComplex ? acceptAny(value) : check(value);
   };
-  const body = await readChecked(request, { method, check: guarded }, bound);
+  const body =
+    'socket' in request
+      ? await readChecked(request, { method, check: guarded }, bound)
+      : checkText(request.body, guarded, bound);
   return tooComplex ?? body;
+}
+
+function checkText(text: string | undefined, check: Check, { take }: BodyLimit): Result<unknown> {
+  if (text === undefined) return checkBody(undefined, check);
+  const parsed = take(Buffer.byteLength(text)) ?? parseBodyText(text);
+  return parsed.ok ? checkBody(parsed.value, check) : parsed;
 }

@@ -13,9 +13,10 @@ import {
 import { realPorts } from '../../host/index.ts';
 import type { TriggerRequest } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
+import { isUnknownToNode } from '../control/protocol.ts';
 import { readBytes } from '../control/socket.ts';
 import { refuseCompressed } from './callback-body.ts';
-import { isUnknownToNode, receiveOnEarlierNode, type SignedRequest } from './earlier-nodes.ts';
+import { receiveOnEarlierNode, type SignedRequest } from './earlier-nodes.ts';
 import type { RequestLimits } from './request-limits.ts';
 import { sendJson } from './responses.ts';
 import { pathOf } from './route-table.ts';

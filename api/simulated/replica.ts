@@ -45,6 +45,7 @@ export function startReplica(options: ReplicaOptions): Promise<Replica> {
       tools: Object.fromEntries(declared),
     },
     timers: time.timers,
+    soon: (act) => void time.timers.immediate(act),
     nowMs: time.clock.monotonicMs,
     backoffMs: (failures) => backoffDelayMs(BACKOFF, failures + 1, random),
     open: (events) => connect(options, events),

@@ -1,14 +1,7 @@
 /** Maps keys to partitions. The mapping is part of the stored format and must never change. */
-import { newRunId, type Random, type RunId } from '../../contracts/index.ts';
+import { newRunId, partitionOf, type Random, type RunId } from '../../contracts/index.ts';
 
-/** Returns the partition of a key, from 0 to `count - 1`: FNV-1a with the MurmurHash3 finaliser. */
-export function partitionOf(key: string, count: number): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return ((hash ^ (hash >>> 16)) >>> 0) % count;
-}
+export { partitionOf };
 
 /** Generates a run ID that belongs to a given partition. */
 export function runIdInPartition(random: Random, partition: number, count: number): RunId {

@@ -12,6 +12,17 @@ export const TOOL_PROTOCOL = {
   messageBytes: 64 * 1024 * 1024,
   /** Separates the messages that a replica sends together. JSON cannot contain it. */
   separator: '\u001e',
+  /** The optional query parameters of a connection. */
+  parameters: {
+    /** The replica accepts several messages in one text, each on a line. */
+    lines: 'lines',
+    /** The ID of the node that the gateway of a group should prefer. */
+    node: 'node',
+    /** The connection is that of an extra shard, and so does not count against the limit of replicas. */
+    shard: 'shard',
+  },
+  /** The `instance` of an extra shard is that of its replica, followed by this and a number. */
+  shardSuffix: '.shard-',
   concurrencyMax: 10_000,
   pingMs: 3_000,
   /** A result that no node has acknowledged may be dropped after this time. */
@@ -112,7 +123,9 @@ export type FromReplica =
 
 /** A message to a replica. */
 export type ToReplica =
-  | { readonly type: 'welcome' | 'ping' | 'drained' }
+  /** `node` is the ID of the node that holds the connection. Nodes of release 454d930a leave it out. */
+  | { readonly type: 'welcome'; readonly node?: string }
+  | { readonly type: 'ping' | 'drained' }
   | ({ readonly type: 'call'; readonly id: string } & ToolRequest)
   | { readonly type: 'cancel'; readonly id: string }
   | { readonly type: 'recorded'; readonly id: string; readonly count: number }

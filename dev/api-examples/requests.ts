@@ -274,6 +274,7 @@ const workers: Scenario = async (api, { url, apiKeys, startWorker }) => {
   await api.record('resumeDependency', at('charge', {}));
   socket.close();
   await api.recordUpgrade('connectReplica', key);
+  await api.recordUpgrade('openRequestSocket', key);
 };
 
 const nodes: Scenario = async (api) => {

@@ -1,6 +1,6 @@
 /**
- * The tools that applications serve over their connections. A replica connects to one node, and every
- * node sends it calls through that one. See docs/internals/workflows.md#connected-tools.
+ * The tools that applications serve over their connections. A replica, or each of its shards, connects to one
+ * node, and every other node sends it calls through that one. See docs/internals/workflows.md#connected-tools.
  */
 import type { ApplicationFaults } from '../../actors/index.ts';
 import {
@@ -29,6 +29,7 @@ import { ReplicaFaults } from './replica-faults.ts';
 import { type ReplicaGrant, ReplicaHub } from './replica-hub.ts';
 import { ReplicaSlots, servesTenant } from './replica-slots.ts';
 import { ServedNames } from './served-names.ts';
+import { byProcess, isOffering, type Shards } from './shards.ts';
 import { type QueuedCall, ToolQueue, type ToolQueueParts } from './tool-queue.ts';
 
 export interface ConnectedToolsParts extends Pick<ToolQueueParts, 'wake'> {
@@ -60,6 +61,8 @@ export interface ConnectedReplica {
 
 /** After this many seconds without its cluster, a node sends its replicas to another. */
 const CUT_OFF_TICKS = 3;
+
+const isDraining = ({ state }: ReplicaStatus): boolean => state === 'draining';
 
 /** Routes the calls of this node's runs to replicas, and holds the connections of some. */
 export class ConnectedTools {
@@ -94,7 +97,12 @@ export class ConnectedTools {
       },
     });
     this.names = new ServedNames(parts.values, system.timers);
-    const slots = new ReplicaSlots(directory, this.names, () => this.queue.advance());
+    const slots = new ReplicaSlots({
+      node: system.node,
+      directory,
+      names: this.names,
+      onRelease: () => this.queue.advance(),
+    });
     this.#parts = parts;
     this.#directory = directory;
     this.faults = faults;
@@ -144,32 +152,29 @@ export class ConnectedTools {
 
   /** Lists the replicas whose API keys belong to a tenant, or all. */
   list(tenant?: string): readonly ConnectedReplica[] {
-    return this.#directory.all().flatMap(({ id, node, state, load, offer }) => {
-      if (!offer || (tenant ?? offer.tenant) !== offer.tenant) return [];
-      const { name, deployment = null, concurrency } = offer;
+    return this.#processes().flatMap((shards) => {
+      const [{ process: id, node, offer }] = shards;
+      if ((tenant ?? offer.tenant) !== offer.tenant) return [];
       return {
         id,
-        name,
+        name: offer.name,
         node,
-        deployment,
+        deployment: offer.deployment ?? null,
         tools: Object.keys(offer.tools).sort(),
-        concurrency,
-        active: Math.min(load, concurrency),
+        concurrency: shards.reduce((sum, each) => sum + each.offer.concurrency, 0),
+        active: shards.reduce((sum, each) => sum + Math.min(each.load, each.offer.concurrency), 0),
         connectedAt: new Date(offer.connectedAtMs).toISOString(),
-        isDraining: state === 'draining',
+        isDraining: shards.some(isDraining),
       };
     });
   }
 
   /** Lists the version of each replica that has a deployment and is not shutting down. */
   versions(): readonly { readonly tenant: string; readonly deployment: string }[] {
-    return this.#directory
-      .all()
-      .flatMap(({ state, offer }) =>
-        offer?.deployment && state !== 'draining'
-          ? { tenant: offer.tenant, deployment: offer.deployment }
-          : [],
-      );
+    return this.#processes().flatMap((shards) => {
+      const { tenant, deployment } = shards[0].offer;
+      return deployment && !shards.some(isDraining) ? { tenant, deployment } : [];
+    });
   }
 
   /** Lists the tools that a tenant's replicas serve or have served last. Fails as the store does. */
@@ -204,6 +209,10 @@ export class ConnectedTools {
   close(): void {
     this.#hub.disconnectAll();
     this.#directory.close();
+  }
+
+  #processes(): readonly Shards[] {
+    return byProcess(this.#directory.all().filter(isOffering));
   }
 
   async #register(offer: ReplicaOffer): Promise<Result<void>> {

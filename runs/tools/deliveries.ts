@@ -82,7 +82,7 @@ const LONG_ACK_TRIES = TOOL_PROTOCOL.resultKeptMs / ACK_RETRY_MS;
 
 export class Deliveries {
   readonly #parts: DeliveriesParts;
-  /** The acknowledgements that have not been sent yet, by replica. */
+  /** The acknowledgements that have not been sent to other nodes yet, by replica. */
   readonly #acks = new Map<string, string[]>();
 
   constructor(parts: DeliveriesParts) {
@@ -138,7 +138,7 @@ export class Deliveries {
       if (state !== 'disconnected' || isCutOff()) wait.reset();
       if (state !== 'disconnected') continue;
       if (stopping.aborted || isMoving()) break;
-      const hasOthers = slots.candidates(wanted).length > 0;
+      const hasOthers = slots.hasReplacement(replica, wanted);
       if (wait.pass(RETRY_MS, hasOthers || cancellation.aborted)) return { state: 'lost' };
       await sleep(system.timers, RETRY_MS);
       if (poll.isCancelled) cancelledMs += RETRY_MS;
@@ -148,11 +148,14 @@ export class Deliveries {
 
   /** Lets the replica drop a call. The run must have recorded that it no longer needs it. */
   acknowledge({ id, replica }: ToolDelivery): void {
+    const { system, directory } = this.#parts;
+    // A session on this node batches its acknowledgements itself.
+    if (directory.find(replica)?.node === system.node) return void this.#sendAcks(replica, [id]);
     const pending = this.#acks.get(replica);
     if (pending) return void pending.push(id);
     const ids = [id];
     this.#acks.set(replica, ids);
-    this.#parts.system.timers.after(ACK_DELAY_MS, () => {
+    system.timers.after(ACK_DELAY_MS, () => {
       this.#acks.delete(replica);
       void this.#sendAcks(replica, ids);
     });

@@ -2,7 +2,13 @@
  * Knows through which node each replica of the cluster is connected. A node announces its replicas when
  * they change, and once a second. A cluster without replicas exchanges nothing.
  */
-import { limitsIn, type NodeId, type TimerHandle, within } from '../../contracts/index.ts';
+import {
+  limitsIn,
+  type NodeId,
+  type TimerHandle,
+  TOOL_PROTOCOL,
+  within,
+} from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { CallNode, ReplicaOffer, ReplicaStatus } from './peer-messages.ts';
 
@@ -19,6 +25,8 @@ export interface DirectoryParts {
 
 export interface ListedReplica extends ReplicaStatus {
   readonly node: NodeId;
+  /** The ID of the replica that this is a shard of, which is `id` for its first. */
+  readonly process: string;
 }
 
 interface Announcement {
@@ -31,6 +39,11 @@ const TICK_MS = 1_000;
 const EXPIRY_TICKS = 8;
 const ANNOUNCE_MS = 3_000;
 
+const SHARD_SUFFIX = new RegExp(`${RegExp.escape(TOOL_PROTOCOL.shardSuffix)}\\d+(?=@)`);
+
+/** Returns the ID of the replica that a shard belongs to. It keeps the API key, so no other key can join a replica. */
+export const processOf = (id: string): string => id.replace(SHARD_SUFFIX, '');
+
 /** A node of a release without limits refuses them. Its calls of those tools then wait until it is upgraded. */
 const withoutLimitedTools = (offer: ReplicaOffer): ReplicaOffer => ({
   ...offer,
@@ -41,6 +54,7 @@ export class ReplicaDirectory {
   readonly #parts: DirectoryParts;
   readonly #byNode = new Map<NodeId, Announcement>();
   #replicas = new Map<string, ListedReplica>();
+  #all: readonly ListedReplica[] = [];
   /** The latest announcement to each node. They are sent one at a time, so they arrive in order. */
   readonly #outgoing = new Map<NodeId, { readonly sent: Promise<void>; hasStarted: boolean }>();
   readonly #watchers = new Set<() => void>();
@@ -57,7 +71,7 @@ export class ReplicaDirectory {
   }
 
   all(): readonly ListedReplica[] {
-    return [...this.#replicas.values()];
+    return this.#all;
   }
 
   /** Calls `onChange` after each announcement. Returns the function that stops this. */
@@ -79,7 +93,7 @@ export class ReplicaDirectory {
       const offer = state === 'closed' ? undefined : (known ?? status.offer);
       if (offer && !known) added.push(offer);
       if (!offer && state !== 'closed') missing.push(id);
-      replicas.set(id, { ...status, ...(offer && { offer }), node });
+      replicas.set(id, { ...status, ...(offer && { offer }), node, process: processOf(id) });
     }
     if (replicas.size > 0) this.#byNode.set(node, { replicas, ticks: 0 });
     else this.#byNode.delete(node);
@@ -137,6 +151,7 @@ export class ReplicaDirectory {
       offer && !newest.get(id)?.offer ? offer : [],
     );
     this.#replicas = newest;
+    this.#all = [...newest.values()];
     if (newest.size > 0 && !this.#isClosed)
       this.#timer ??= this.#parts.system.timers.after(TICK_MS, () => this.#tick());
     this.#parts.onChange(added, ended);

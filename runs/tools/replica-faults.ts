@@ -6,7 +6,7 @@
 import type { ApplicationFaults } from '../../actors/index.ts';
 import { type ApplicationFault, type Failure, failure } from '../../contracts/index.ts';
 import type { ReplicaStatus } from './peer-messages.ts';
-import type { ListedReplica } from './replica-directory.ts';
+import { type ListedReplica, processOf } from './replica-directory.ts';
 
 /** A replica's open connection to this node. */
 export interface FaultableConnection {
@@ -36,6 +36,7 @@ const isCandidate = ({ offer }: ListedReplica, { scope }: ApplicationFault): boo
 
 export class ReplicaFaults {
   readonly #parts: ReplicaFaultsParts;
+  /** The ID of the replica that each fault has chosen. The fault affects all its shards. */
   readonly #victims = new Map<ApplicationFault, string>();
   /** The killed replicas that have not returned yet, each with the number of its last connection. */
   readonly #killed = new Map<string, number>();
@@ -99,22 +100,24 @@ export class ReplicaFaults {
 
   #faultsOf(replica: string, name?: ApplicationFault['fault']): readonly ApplicationFault[] {
     return [...this.#victims].flatMap(([fault, victim]) =>
-      victim === replica && (name ?? fault.fault) === fault.fault ? fault : [],
+      victim === processOf(replica) && (name ?? fault.fault) === fault.fault ? fault : [],
     );
   }
 
   /** Returns false if no replica is in the fault's scope. */
   #choose(fault: ApplicationFault): boolean {
     const all = this.#parts.replicas().toSorted((a, b) => (a.id < b.id ? -1 : 1));
-    const candidates = all.filter((replica) => isCandidate(replica, fault));
+    const inScope = all.filter((replica) => isCandidate(replica, fault));
+    const candidates = [...new Set(inScope.map(({ process }) => process))];
     const at = Math.min(candidates.length - 1, Math.floor((fault.pick ?? 0) * candidates.length));
-    const victim = all.find(({ faults }) => faults?.includes(fault.id)) ?? candidates[at];
+    const victim = all.find(({ faults }) => faults?.includes(fault.id))?.process ?? candidates[at];
     if (!victim) return false;
-    this.#victims.set(fault, victim.id);
+    this.#victims.set(fault, victim);
     if (fault.fault !== 'kill-replica') return true;
-    const [oldest = ''] = this.#killed.keys();
-    if (this.#killed.set(victim.id, victim.connection).size > KILLED_MAX)
-      this.#killed.delete(oldest);
+    for (const { id, connection } of all.filter(({ process }) => process === victim)) {
+      const [oldest = ''] = this.#killed.keys();
+      if (this.#killed.set(id, connection).size > KILLED_MAX) this.#killed.delete(oldest);
+    }
     return true;
   }
 }

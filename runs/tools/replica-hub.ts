@@ -29,7 +29,7 @@ export interface ReplicaGrant {
 }
 
 export interface ReplicaHubParts {
-  readonly system: Pick<ActorSystem, 'clock' | 'timers' | 'log'>;
+  readonly system: Pick<ActorSystem, 'node' | 'clock' | 'timers' | 'log'>;
   /** Records a replica's tools. A failure refuses the connection. */
   readonly register: (offer: ReplicaOffer) => Promise<Result<void>>;
   /** Settles when the other nodes know the state of the sessions, or after a timeout. */
@@ -143,7 +143,7 @@ export class ReplicaHub {
   }
 
   #open(stream: HeldStream, { id, offer, hello }: Admitted): Result<ReplicaSession> {
-    const { clock, timers, log } = this.#parts.system;
+    const { node, clock, timers, log } = this.#parts.system;
     const { onChange, faults } = this.#parts;
     // The fault may have started while the replica's tools were being recorded.
     const killed = faults?.refusalOf(id);
@@ -157,7 +157,7 @@ export class ReplicaHub {
     // The welcome waits for the other nodes, so that the replica's first run finds it. Nothing may precede it.
     let isWelcomed = false;
     const welcome = (): void => {
-      if (!isWelcomed) write(stream, { type: 'welcome' });
+      if (!isWelcomed) write(stream, { type: 'welcome', node });
       isWelcomed = true;
     };
     const send = (message: ToReplica): void => {
@@ -232,7 +232,7 @@ const write = (stream: ByteStream, message: ToReplica): void =>
   stream.write(Buffer.from(`${JSON.stringify(message)}\n`));
 
 /** Passes on each line of a stream. The sender must bound their length. */
-export function readLines(stream: Pick<ByteStream, 'onData'>, take: (line: string) => void): void {
+function readLines(stream: Pick<ByteStream, 'onData'>, take: (line: string) => void): void {
   const decoder = new StringDecoder('utf8');
   let rest = '';
   stream.onData((bytes) => {

@@ -48,6 +48,8 @@ interface HeldCall {
   expiresAtMs: number;
 }
 
+/** An acknowledgement waits this long for another message, with which it then shares a frame. */
+const ACK_DELAY_MS = 100;
 const QUEUED_POLL_MS = 500;
 const RUNNING_POLL_MS = 5_000;
 const SILENT_PINGS = 2;
@@ -73,6 +75,9 @@ export class ReplicaSession {
   readonly #pings: (() => void)[] = [];
   /** The replica's thread is blocked, and another thread holds this connection. */
   readonly #isBlocked: boolean;
+  /** The dropped calls of which the replica has not been told yet. */
+  readonly #acks: string[] = [];
+  #ackTimer: TimerHandle | undefined;
   #missedPings = 0;
   #inheritedLength = 0;
   #outputBytes = 0;
@@ -165,6 +170,7 @@ export class ReplicaSession {
   /** Ends the connection. The results that have arrived stay available. */
   close(): void {
     if (this.#isClosed) return;
+    this.#sendAcks();
     this.#isClosed = true;
     this.#parts.disconnect();
     for (const call of this.#queued.keys()) this.#withdraw(call);
@@ -197,7 +203,7 @@ export class ReplicaSession {
   }
 
   #advance(): void {
-    const { offer, send } = this.#parts;
+    const { offer } = this.#parts;
     for (const [call, poll] of this.#queued) {
       if (this.#executing.size >= offer.concurrency) return;
       this.#queued.delete(call);
@@ -205,7 +211,7 @@ export class ReplicaSession {
       this.#limit(call, poll);
       const { callerContext, ...request } = poll.request as ToolRequest;
       const context = contextForTool(callerContext, request.tenant === offer.tenant);
-      send({ ...request, ...context, type: 'call', id: call.id });
+      this.#send({ ...request, ...context, type: 'call', id: call.id });
     }
   }
 
@@ -244,7 +250,7 @@ export class ReplicaSession {
   #cancel(call: HeldCall): void {
     if (call.isCancelled || !this.#executing.has(call)) return;
     call.isCancelled = true;
-    this.#parts.send({ type: 'cancel', id: call.id });
+    this.#send({ type: 'cancel', id: call.id });
   }
 
   #withdraw(call: HeldCall): void {
@@ -287,7 +293,7 @@ export class ReplicaSession {
 
   #sendReceipt({ id, output }: HeldCall): void {
     const count = output.takeReceipt();
-    if (count !== undefined && !this.#isClosed) this.#parts.send({ type: 'recorded', id, count });
+    if (count !== undefined && !this.#isClosed) this.#send({ type: 'recorded', id, count });
   }
 
   #onResult(id: string, reply: ToolReply, length: number): void {
@@ -308,16 +314,31 @@ export class ReplicaSession {
       if (this.#calls.delete(call.id)) this.#outputBytes -= call.output.bytes;
       this.#queued.delete(call);
       this.#executing.delete(call);
+      this.#acks.push(call.id);
     }
-    this.#parts.send({ type: 'ack', ids: calls.map(({ id }) => id) });
+    // A replica that is stopping waits for its acknowledgements.
+    if (this.#isDraining) this.#sendAcks();
+    else this.#ackTimer ??= this.#parts.timers.after(ACK_DELAY_MS, () => this.#sendAcks());
     this.#advance();
+  }
+
+  #send(message: ToReplica): void {
+    this.#sendAcks();
+    this.#parts.send(message);
+  }
+
+  #sendAcks(): void {
+    if (this.#acks.length === 0) return;
+    this.#ackTimer?.cancel();
+    this.#ackTimer = undefined;
+    this.#parts.send({ type: 'ack', ids: this.#acks.splice(0) });
   }
 
   #drain(): void {
     if (this.#isDraining) return;
     this.#isDraining = true;
     for (const call of this.#queued.keys()) this.#withdraw(call);
-    this.#parts.send({ type: 'drained' });
+    this.#send({ type: 'drained' });
     this.#parts.onChange();
   }
 
@@ -339,7 +360,7 @@ export class ReplicaSession {
   }
 
   #ping(): Promise<void> {
-    this.#parts.send({ type: 'ping' });
+    this.#send({ type: 'ping' });
     return new Promise((resolve) => this.#pings.push(resolve));
   }
 

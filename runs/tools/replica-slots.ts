@@ -2,11 +2,12 @@
  * Chooses the replica for a call. A node assigns a replica no more calls than its limit. Several nodes
  * together may, and the replica's session then queues the excess.
  */
-import { limitsIn, type ServedTool, type WaitReason } from '../../contracts/index.ts';
+import { limitsIn, type NodeId, type ServedTool, type WaitReason } from '../../contracts/index.ts';
 import type { Dependency } from '../limits/dependency.ts';
 import { ALL_TENANTS, type ReplicaOffer } from './peer-messages.ts';
-import type { ListedReplica, ReplicaDirectory } from './replica-directory.ts';
+import { type ListedReplica, processOf, type ReplicaDirectory } from './replica-directory.ts';
 import type { ServedNames } from './served-names.ts';
+import { byProcess, type OfferingReplica, type Shards } from './shards.ts';
 
 /** What decides which replicas can take a call. */
 export interface WantedTool {
@@ -26,12 +27,24 @@ export interface Slot {
   readonly release: () => void;
 }
 
-type OfferingReplica = ListedReplica & { readonly offer: ReplicaOffer };
+export interface ReplicaSlotsParts {
+  readonly node: NodeId;
+  readonly directory: ReplicaDirectory;
+  readonly names: ServedNames;
+  readonly onRelease: () => void;
+}
+
+/** The shard through which a replica would get a call, and the part of all its slots that this node has taken. */
+interface Choice {
+  readonly shard: OfferingReplica;
+  readonly share: number;
+}
 
 export const servesTenant = ({ tenants }: ReplicaOffer, tenant: string): boolean =>
   tenants.includes(tenant) || tenants.includes(ALL_TENANTS);
 
 export class ReplicaSlots {
+  readonly #node: NodeId;
   readonly #directory: ReplicaDirectory;
   readonly #names: ServedNames;
   readonly #onRelease: () => void;
@@ -41,7 +54,8 @@ export class ReplicaSlots {
   readonly #lastTurn = new WeakMap<ReplicaOffer, number>();
   #turns = 0;
 
-  constructor(directory: ReplicaDirectory, names: ServedNames, onRelease: () => void) {
+  constructor({ node, directory, names, onRelease }: ReplicaSlotsParts) {
+    this.#node = node;
     this.#names = names;
     this.#directory = directory;
     this.#onRelease = onRelease;
@@ -117,16 +131,34 @@ export class ReplicaSlots {
 
   /** Takes a slot of the least busy replica, if one has any. */
   take(wanted: WantedTool): Slot | undefined {
-    const turnOf = ({ offer }: OfferingReplica): number => this.#lastTurn.get(offer) ?? 0;
-    const [chosen] = this.#available(wanted).sort(
-      (a, b) =>
-        Number(isFull(a)) - Number(isFull(b)) ||
-        this.#shareOf(a) - this.#shareOf(b) ||
-        turnOf(a) - turnOf(b),
-    );
-    if (!chosen) return undefined;
+    const turnOf = ({ shard }: Choice): number => this.#lastTurn.get(shard.offer) ?? 0;
+    const [best] = byProcess(this.candidates(wanted))
+      .flatMap((shards) => this.#choiceAmong(shards) ?? [])
+      .sort(
+        (a, b) =>
+          Number(isFull(a.shard)) - Number(isFull(b.shard)) ||
+          a.share - b.share ||
+          turnOf(a) - turnOf(b),
+      );
+    if (!best) return undefined;
+    const chosen = best.shard;
     this.#lastTurn.set(chosen.offer, ++this.#turns);
     return this.occupy(chosen.id, chosen.offer.tools[wanted.tool]?.effects);
+  }
+
+  /** A shard on this node comes first, because its calls need no second node. */
+  #choiceAmong(shards: Shards): Choice | undefined {
+    const [shard] = shards
+      .filter((each) => this.#isAvailable(each))
+      .sort(
+        (a, b) =>
+          Number(isFull(a)) - Number(isFull(b)) ||
+          Number(b.node === this.#node) - Number(a.node === this.#node) ||
+          this.#shareOf(a) - this.#shareOf(b),
+      );
+    const taken = shards.reduce((sum, { id }) => sum + (this.#taken.get(id) ?? 0), 0);
+    const slots = shards.reduce((sum, { offer }) => sum + offer.concurrency, 0);
+    return shard && { shard, share: taken / slots };
   }
 
   /** Counts a call that a replica has already. */
@@ -144,7 +176,15 @@ export class ReplicaSlots {
 
   /** Returns whether another replica could start a call at once. */
   hasIdleBesides(replica: string, wanted: WantedTool): boolean {
-    return this.#available(wanted).some((each) => each.id !== replica && !isFull(each));
+    return this.candidates(wanted).some(
+      (each) => each.id !== replica && this.#isAvailable(each) && !isFull(each),
+    );
+  }
+
+  /** Returns whether any replica takes such calls, apart from the other shards of this one. */
+  hasReplacement(replica: string, wanted: WantedTool): boolean {
+    const own = processOf(replica);
+    return this.candidates(wanted).some(({ id, process }) => id === replica || process !== own);
   }
 
   /** Gives a replica no calls until its node announces it again. */
@@ -152,10 +192,8 @@ export class ReplicaSlots {
     this.#outdated.add(replica);
   }
 
-  #available(wanted: WantedTool): OfferingReplica[] {
-    return this.candidates(wanted).filter(
-      (each) => this.#shareOf(each) < 1 && !this.#outdated.has(each),
-    );
+  #isAvailable(replica: OfferingReplica): boolean {
+    return this.#shareOf(replica) < 1 && !this.#outdated.has(replica);
   }
 
   #shareOf({ id, offer }: OfferingReplica): number {

@@ -167,6 +167,7 @@ export function simulatedReplicas(options) {
       },
       startStandIn,
       timers: timersOf(time, main),
+      soon: (act) => time.timers.immediate(() => life.act(act)),
       nowMs: time.clock.monotonicMs,
       backoffMs: () => 50,
       open: (events) => {

@@ -12,6 +12,8 @@ export type Refusal = Extract<ToReplica, { readonly type: 'error' }>;
 
 export interface LinkPorts {
   readonly timers: Pick<Timers, 'after'>;
+  /** Calls a function once the current callback and its promises have run. */
+  readonly soon: (act: () => void) => void;
   /** Reads a monotonic clock. */
   readonly nowMs: () => number;
   /** Opens a socket to the next node. It reports no event before it has returned. */
@@ -61,6 +63,7 @@ export class ReplicaLink {
   #batch = '';
   #batchTimer: TimerHandle | undefined;
   #batchSentAtMs = -Infinity;
+  #isFlushDue = false;
 
   constructor(ports: LinkPorts, owner: LinkOwner) {
     this.#ports = ports;
@@ -89,15 +92,33 @@ export class ReplicaLink {
     else if (this.#isWelcomed) this.#socket?.send(text);
   }
 
-  /** Like `send`, but messages that follow each other closely share one system call. */
+  /** Like `send`, but the messages of one callback share a frame. */
+  sendSoon(text: string): void {
+    if (!this.#add(text) || this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    this.#ports.soon(() => {
+      this.#isFlushDue = false;
+      this.#flush();
+    });
+  }
+
+  /** Like `send`, but messages that follow each other closely share a frame. */
   sendBatched(text: string): void {
     const { timers, nowMs } = this.#ports;
-    if (this.#isReplaced) return this.#relay(text);
-    if (!this.#isWelcomed) return;
-    this.#batch += this.#batch === '' ? text : TOOL_PROTOCOL.separator + text;
-    if (this.#batch.length >= BATCH_LENGTH_MAX || nowMs() - this.#batchSentAtMs >= BATCH_MS)
-      this.#flush();
+    if (!this.#add(text)) return;
+    if (nowMs() - this.#batchSentAtMs >= BATCH_MS) this.#flush();
     else this.#batchTimer ??= timers.after(BATCH_MS, () => this.#flush());
+  }
+
+  /** Returns whether the message now waits in the batch. A large one is sent alone, so that no frame exceeds the limit. */
+  #add(text: string): boolean {
+    if (this.#isReplaced || !this.#isWelcomed || text.length >= BATCH_LENGTH_MAX) {
+      this.send(text);
+      return false;
+    }
+    this.#batch += this.#batch === '' ? text : TOOL_PROTOCOL.separator + text;
+    if (this.#batch.length >= BATCH_LENGTH_MAX) this.#flush();
+    return this.#batch !== '';
   }
 
   /** A tool that blocks the thread may still emit items and send heartbeats. */
@@ -131,6 +152,13 @@ export class ReplicaLink {
     socket?.close();
   }
 
+  /** Replaces a working connection with one that `open` chooses anew. */
+  move(): void {
+    this.#flush();
+    this.close();
+    this.#connect();
+  }
+
   /** A replaced socket is ignored. A call from it would be missing in the `hello` of its successor. */
   #connect(): void {
     const socket: ReplicaSocket = this.#ports.open({
@@ -141,7 +169,10 @@ export class ReplicaLink {
         this.#connection = this.#owner.standIn.claimConnection();
         socket.send(JSON.stringify(this.#owner.hello(this.#connection)));
       },
-      onMessage: (text) => socket === this.#socket && this.#receive(text),
+      onMessage: (text) => {
+        for (const line of text.split('\n'))
+          if (line !== '' && socket === this.#socket) this.#receive(line);
+      },
       onClose: () => socket === this.#socket && this.#reconnect(),
     });
     this.#socket = socket;

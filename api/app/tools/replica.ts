@@ -19,7 +19,7 @@ export interface ReplicaParts extends LinkPorts {
   >;
   /** Never rejects. */
   readonly execute: (request: ToolRequest, controls: CallControls) => Promise<ToolReply>;
-  readonly onWelcome: () => void;
+  readonly onWelcome: (node: string | undefined) => void;
   readonly startStandIn: StartStandIn;
 }
 
@@ -64,6 +64,11 @@ export class Replica {
     return this.#closing.promise;
   }
 
+  /** Reconnects at once. The calls in flight continue. */
+  move(): void {
+    this.#link.move();
+  }
+
   /** Disconnects for good. */
   leave(): void {
     this.#link.send('{"type":"bye"}');
@@ -92,7 +97,7 @@ export class Replica {
         this.#sendAgain();
         if (this.#closing && !this.#isDrained) this.#link.send('{"type":"drain"}');
         this.#startStandIn();
-        this.#parts.onWelcome();
+        this.#parts.onWelcome(message.node);
         break;
       case 'call':
         if (!this.#accept(message.id)) break;

@@ -1,8 +1,6 @@
-/** Serves the tools of an application over a WebSocket. */
+/** Serves the tools of an application over WebSockets. */
 
-import type { Agent } from 'node:http';
 import { hostname } from 'node:os';
-import type { WebSocket as TunnelledSocket } from 'ws';
 import { checkTools, type ToolSet } from '../../../actors/workflow/tool-definitions.ts';
 import { limitsIn } from '../../../contracts/runs/call-limits.ts';
 import {
@@ -13,17 +11,19 @@ import {
 import { inTraceOf } from '../../../contracts/tracing/active-trace.ts';
 import type { Tool, Tools } from '../../../entry/workflow.ts';
 import { inEmptyContext } from '../../../host/async-context.ts';
-import { hasProxy, webSocketAgent } from '../../../host/proxy-route.ts';
+import { hasProxy } from '../../../host/proxy-route.ts';
 import { ProxyError } from '../../../host/proxy-settings.ts';
 import { describeFunction } from '../../../runs/code/describe-function.ts';
 import type { Connection } from '../../client/connection.ts';
 import { invalidArgument, SkeinHttpError } from '../../client/http-error.ts';
 import { backoffMs } from '../../client/waiting.ts';
+import type { NodeSockets } from '../node-sockets.ts';
+import { addressOf, type OpenSocket } from '../open-socket.ts';
 import { type AroundTool, withHook } from './around-tool.ts';
 import { executeTool, toolError } from './execute-tool.ts';
-import { Replica } from './replica.ts';
-import type { LinkPorts, Refusal } from './replica-link.ts';
-import type { ReplicaSocket, SocketEvents } from './replica-socket.ts';
+import type { Replica } from './replica.ts';
+import type { LinkPorts } from './replica-link.ts';
+import { ReplicaShards, type ShardsParts } from './replica-shards.ts';
 import type { CallControls } from './served-call.ts';
 import { type StandInTarget, startStandInThread } from './stand-in-thread.ts';
 
@@ -59,76 +59,88 @@ export function toolSetOf(tools: Tools | undefined, around?: AroundTool): ToolSe
   throw invalidArgument(`tools${checked.pointer ?? ''}`, checked.found, checked.expected);
 }
 
+/** The ways from an application to its cluster. */
+export interface ClusterAccess {
+  readonly connection: Connection;
+  readonly open: OpenSocket;
+  readonly sockets: NodeSockets;
+}
+
 /** Resolves once the cluster sends calls to this replica. Rejects with a `SkeinHttpError`. */
 export async function serveTools(
-  connection: Connection,
+  { connection, open, sockets }: ClusterAccess,
   options: ServeOptions,
 ): Promise<Pick<Replica, 'close'>> {
-  const { urls } = connection;
-  // The WebSocket of Node.js cannot use a forward proxy. A redirect may lead to one.
-  const mayUseProxy = urls.some(
-    (each) => hasProxy(each) || hasProxy(each.replace(/^http:/i, 'https:')),
-  );
-  const Tunnelled = mayUseProxy ? (await import('ws')).WebSocket : undefined;
   let socketError: Error | undefined;
+  const onError = (error: Error): void => {
+    socketError = error;
+  };
   const welcomed = Promise.withResolvers<void>();
   const deadlineMs = performance.now() + options.timeoutMs;
   let hasConnected = false;
-  // Replicas start at different nodes, so that no single one relays all calls.
-  let turn = Math.floor(Math.random() * urls.length);
-  const url = (): string => urls[turn % urls.length] ?? '';
-  const onFailure = async (failures: number, refusal: Refusal | undefined): Promise<void> => {
+  const onFailure: ShardsParts['onFailure'] = async (url, failures, refusal) => {
     const isLate = !hasConnected && performance.now() > deadlineMs;
     const isRefused = !hasConnected && refusal?.retryable === false;
     if (!isLate && !isRefused && failures % REPORTS.every !== REPORTS.first) return;
     const error = refusal
       ? new SkeinHttpError(refusal)
-      : await explain(connection, url(), options.key, socketError);
+      : await explain(connection, url, options.key, socketError);
     if (!hasConnected && (isLate || !error.retryable)) welcomed.reject(error);
     else report(options, error);
   };
+  let standInTarget: StandInTarget | undefined;
   // A program may connect while it serves a request, whose async context the tools must not inherit.
-  const replica = inEmptyContext(
+  const shards = inEmptyContext(
     () =>
-      new Replica({
+      new ReplicaShards({
         identity: identityOf(options),
-        timers: TIMERS,
-        nowMs: () => performance.now(),
-        backoffMs,
-        open: (events) => {
-          turn++;
-          return openSocket(connection.baseOf(url()), options.key, Tunnelled, {
-            ...events,
-            onError: (error) => {
-              socketError = error;
-            },
-          });
-        },
-        execute: (request, controls) => inEmptyContext(() => execute(options, request, controls)),
-        startStandIn: (data, events) =>
-          startStandInThread(standInTargetOf(connection, options), data, events),
+        urls: connection.urls,
+        cluster: sockets,
+        random: Math.random,
+        open: ({ url, node }, isExtra, events) =>
+          open(url, replicaPath(node, isExtra), { ...events, onError }),
         onFailure,
         onWelcome: () => {
           hasConnected = true;
           welcomed.resolve();
         },
+        shared: {
+          timers: TIMERS,
+          soon: (act) => process.nextTick(act),
+          nowMs: () => performance.now(),
+          backoffMs,
+          execute: (request, controls) => inEmptyContext(() => execute(options, request, controls)),
+          startStandIn: (data, events) => {
+            standInTarget ??= standInTargetOf(connection, options);
+            return startStandInThread(standInTarget, data, events);
+          },
+        },
       }),
   );
   await welcomed.promise.catch((error: unknown) => {
-    replica.leave();
+    shards.leave();
     throw error;
   });
-  return replica;
+  await inEmptyContext(() => shards.connected());
+  return shards;
 }
 
-const addressOf = (url: string): string => `${url.replace(/^http/i, 'ws')}${TOOL_PROTOCOL.path}`;
+function replicaPath(node: string | undefined, isExtra: boolean): string {
+  const { path, parameters } = TOOL_PROTOCOL;
+  const query = new URLSearchParams({ [parameters.lines]: 'true' });
+  if (node !== undefined) query.set(parameters.node, node);
+  if (isExtra) query.set(parameters.shard, 'true');
+  return `${path}?${query}`;
+}
 
 /** The stand-in has only the WebSocket of Node.js, which would bypass a forward proxy. */
 function standInTargetOf(connection: Connection, options: ServeOptions): StandInTarget {
   const urls = connection.urls.map((each) => connection.baseOf(each));
   const failed = 'this replica has no second thread, so a tool must not block it for 30 s';
   return {
-    addresses: urls.filter((each) => !hasProxy(each)).map(addressOf),
+    addresses: urls
+      .filter((each) => !hasProxy(each))
+      .map((each) => addressOf(each, TOOL_PROTOCOL.path)),
     headers: { authorization: `Bearer ${options.key}` },
     tickMs: STAND_IN_TICK_MS,
     onError: (cause) => report(options, new Error(failed, { cause })),
@@ -176,49 +188,6 @@ export function report(
 /** The properties of a cause are left out, because those of HTTP clients hold credentials. */
 function printError({ message, cause }: Error): void {
   process.stderr.write(`skein: ${message}${cause instanceof Error ? `\n${cause.stack}` : ''}\n`);
-}
-
-function openSocket(
-  url: string,
-  key: string,
-  Tunnelled: typeof TunnelledSocket | undefined,
-  {
-    onOpen,
-    onMessage,
-    onClose,
-    onError,
-  }: SocketEvents & { readonly onError: (error: Error) => void },
-): ReplicaSocket {
-  const address = addressOf(url);
-  const headers = { authorization: `Bearer ${key}` };
-  let socket: WebSocket | TunnelledSocket | undefined;
-  let isClosed = false;
-  const open = (agent: Agent | undefined): void => {
-    if (isClosed) return;
-    socket =
-      agent && Tunnelled
-        ? new Tunnelled(address, { headers, agent, perMessageDeflate: false }).on('error', onError)
-        : new WebSocket(address, { headers });
-    socket.onopen = onOpen;
-    socket.onmessage = ({ data }: { readonly data: unknown }) => onMessage(String(data));
-    socket.onerror = onClose;
-    socket.onclose = onClose;
-  };
-  if (hasProxy(url))
-    webSocketAgent(url)
-      .then(open)
-      .catch((error: Error) => {
-        onError(error);
-        onClose();
-      });
-  else open(undefined);
-  return {
-    send: (text) => socket?.send(text),
-    close: () => {
-      isClosed = true;
-      socket?.close();
-    },
-  };
 }
 
 /** A WebSocket does not say why it has failed, but an ordinary request does. */

@@ -16,7 +16,7 @@ export type CallControls = Pick<ToolOutput, 'emit' | 'heartbeat'> & {
 export interface ServedCallParts extends Pick<LinkPorts, 'timers' | 'nowMs'> {
   readonly id: string;
   readonly drainMs: number | undefined;
-  readonly link: Pick<ReplicaLink, 'send' | 'sendBatched'>;
+  readonly link: Pick<ReplicaLink, 'send' | 'sendSoon' | 'sendBatched'>;
 }
 
 /** Heartbeats are sent at most this often. */
@@ -62,7 +62,7 @@ export class ServedCall {
   send(): void {
     this.#sendItems();
     if (!this.#isProgressSent) this.#sendHeartbeat();
-    if (this.#result !== undefined) this.#parts.link.send(this.#result);
+    if (this.#result !== undefined) this.#parts.link.sendSoon(this.#result);
   }
 
   /** Makes `send` repeat whatever an earlier connection may have lost. */

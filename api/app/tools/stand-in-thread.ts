@@ -1,4 +1,4 @@
-/** Runs the stand-in of a replica in a worker thread. */
+/** Runs the stand-ins of a replica's shards in one worker thread. */
 import type { Worker } from 'node:worker_threads';
 import type { StandInEvents, StandInThread } from './stand-in.ts';
 import { runStandIn, type StandInData } from './stand-in-loop.ts';
@@ -16,50 +16,77 @@ export interface StandInTarget {
 const sourceOfThread = (): string => `
   const __name = (named) => named;
   const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
-  const { data, addresses, headers, tickMs } = workerData;
-  let turn = 0;
-  const loop = (${runStandIn})(data, {
-    forward: (message) => parentPort.postMessage(message),
-    open: ({ onOpen, onMessage, onClose }) => {
-      const socket = new WebSocket(addresses[turn++ % addresses.length], { headers });
-      socket.onopen = onOpen;
-      socket.onmessage = (event) => onMessage(String(event.data));
-      socket.onerror = onClose;
-      socket.onclose = onClose;
-      return socket;
-    },
+  const { addresses, headers, tickMs } = workerData;
+  parentPort.on('message', ({ data, port }) => {
+    let turn = 0;
+    const loop = (${runStandIn})(data, {
+      forward: (message) => port.postMessage(message),
+      open: ({ onOpen, onMessage, onClose }) => {
+        const socket = new WebSocket(addresses[turn++ % addresses.length], { headers });
+        socket.onopen = onOpen;
+        socket.onmessage = (event) => onMessage(String(event.data));
+        socket.onerror = onClose;
+        socket.onclose = onClose;
+        return socket;
+      },
+    });
+    const ticks = setInterval(loop.tick, tickMs);
+    port.on('message', loop.relay).on('close', () => clearInterval(ticks));
   });
-  parentPort.on('message', loop.relay);
-  setInterval(loop.tick, tickMs);
 `;
 
-export function startStandInThread(
-  { addresses, headers, tickMs, onError }: StandInTarget,
-  data: StandInData,
-  { onTick, onMessage }: StandInEvents,
-): StandInThread | undefined {
-  if (addresses.length === 0) return undefined;
-  let worker: Worker;
+/** A bundler that recognises `new Worker` takes its argument for a file. */
+const threads = () => process.getBuiltinModule('node:worker_threads');
+
+/** The thread of each target, which is undefined if it could not start, and the number of its stand-ins. */
+const running = new WeakMap<
+  StandInTarget,
+  { readonly worker: Worker | undefined; users: number }
+>();
+
+function startWorker({ addresses, headers, tickMs, onError }: StandInTarget): Worker | undefined {
   try {
-    // A bundler that recognises `new Worker` takes its argument for a file.
-    const threads = process.getBuiltinModule('node:worker_threads');
-    worker = new threads.Worker(sourceOfThread(), {
+    const worker = new (threads().Worker)(sourceOfThread(), {
       eval: true,
-      workerData: { data, addresses, headers, tickMs },
+      workerData: { addresses, headers, tickMs },
       // The modules that the application preloads, such as its instrumentation, must not load again.
       execArgv: [],
       env: { ...process.env, NODE_OPTIONS: '' },
     });
+    worker.on('error', onError).unref();
+    return worker;
   } catch (thrown) {
     onError(thrown);
-    return { relay: () => undefined, stop: () => undefined };
+    return undefined;
   }
-  worker.on('message', onMessage).on('error', onError).unref();
-  const pulse = setInterval(onTick, tickMs).unref();
+}
+
+/** The stand-ins that are started with the same `target` object share a thread. */
+export function startStandInThread(
+  target: StandInTarget,
+  data: StandInData,
+  { onTick, onMessage }: StandInEvents,
+): StandInThread | undefined {
+  if (target.addresses.length === 0) return undefined;
+  const shared = running.get(target) ?? { worker: startWorker(target), users: 0 };
+  running.set(target, shared);
+  const { worker } = shared;
+  if (!worker) return { relay: () => undefined, stop: () => undefined };
+  const { port1: port, port2 } = new (threads().MessageChannel)();
+  worker.postMessage({ data, port: port2 }, [port2]);
+  shared.users++;
+  port.on('message', onMessage).unref();
+  const pulse = setInterval(onTick, target.tickMs).unref();
+  let isStopped = false;
   return {
-    relay: (message) => worker.postMessage(message),
+    relay: (message) => port.postMessage(message),
     stop: () => {
+      if (isStopped) return;
+      isStopped = true;
       clearInterval(pulse);
+      port.close();
+      if (--shared.users > 0) return;
+      running.delete(target);
       void worker.terminate();
     },
   };

@@ -30,14 +30,23 @@ import {
   tracingOf,
 } from '../../../runtime/index.ts';
 import { HALT_TEXT_MAX } from '../../../sandbox/index.ts';
-import { anyNode, oneNode, owningNode, queryGroup, traceOfGroup } from '../group-queries.ts';
+import {
+  anyNode,
+  oneNode,
+  owningNode,
+  queryGroup,
+  servingNodesOf,
+  traceOfGroup,
+} from '../group-queries.ts';
 import {
   REQUEST_SPANS_MAX,
   REQUEST_SPANS_PATH,
+  RUN_OWNERS_PATH,
   RUN_STARTS_PATH,
   RUN_STREAM_PATH,
 } from '../protocol.ts';
 import { runnerOf, streamRun } from '../run-lines.ts';
+import { servingNodeOf } from '../run-owners.ts';
 import { type RunStart, startWith } from '../run-start.ts';
 import {
   ApiCall,
@@ -93,6 +102,7 @@ const Start = closed({
     once: Type.Optional(closed({ key: Type.String(), digest: text() })),
     waitMs: Type.Number({ minimum: 0 }),
     withReport: Type.Boolean(),
+    outputMs: Type.Optional(Type.Number({ minimum: 0, maximum: 60_000 })),
   }),
 });
 const Cancel = closed({
@@ -132,6 +142,10 @@ export const RUN_ROUTES: readonly Route[] = [
       const run = group.runs.run.bind(group.runs);
       return startWith({ query, run }, call.body as unknown as RunStart, call);
     },
+  }),
+  post(RUN_OWNERS_PATH, closed({}), {
+    node: (node) => success([servingNodeOf(node.id, node.facts())]),
+    group: (group) => success(servingNodesOf(group)),
   }),
   post('/v1/runs/:id/follow', closed({}), {
     isLines: true,

@@ -1,6 +1,7 @@
 /** Lists the routes of the OpenAPI document, and describes those that are not in the table of operations. */
 import Type from 'typebox';
 import { TOOL_PROTOCOL } from '../../../contracts/index.ts';
+import { REQUEST_SOCKET } from '../../client/socket-protocol.ts';
 import { CLIENT_MODULE_PATH } from '../client-module.ts';
 import type { HttpExtension } from '../extension.ts';
 import { operationsWith } from '../operations.ts';
@@ -132,6 +133,15 @@ const BUILT_IN_ROUTES: readonly DescribedRoute[] = [
     operationId: 'connectReplica',
     summary:
       'Serves the tools that the key allows over a WebSocket; see docs/reference/tool-protocol.md.',
+    responses: { 101: { description: 'The connection is now a WebSocket.' }, ...PROBLEM_RESPONSES },
+  },
+  {
+    method: 'GET',
+    path: REQUEST_SOCKET.path,
+    role: 'reader',
+    operationId: 'openRequestSocket',
+    summary:
+      'Carries the starts and the results of `skein/app` over a WebSocket. Other clients use `createRun` and `getResult`.',
     responses: { 101: { description: 'The connection is now a WebSocket.' }, ...PROBLEM_RESPONSES },
   },
 ];

@@ -19,6 +19,7 @@ import {
   plainCopy,
   type Result,
   type RunId,
+  runIdForKey,
   type SkeinError,
   type StructuredOutcome,
   sleep,
@@ -41,9 +42,7 @@ const POLL_MS = 50;
 
 const digestOf = (text: string): string => hash('sha256', text).slice(0, 16);
 
-/** Derives a run ID from a tenant and an idempotency key. Stored runs depend on this formula. */
-export const runIdForKey = (tenant: string, key: string): RunId =>
-  `run-${digestOf(`${tenant}\n${key}`)}` as RunId;
+export { runIdForKey };
 
 /** Identifies the JSON of a request. Fails if it is not JSON. */
 export function requestDigest(body: unknown): Result<string> {

@@ -53,8 +53,8 @@ async function requestsDuring(action) {
   await action();
   const paths = spies.flatMap((spy) => spy.mock.calls.map(([path]) => path));
   for (const spy of spies) spy.mockRestore();
-  // The gateway refreshes its records of tenants on a timer.
-  return paths.filter((path) => path !== '/v1/tenant-access');
+  // The gateway refreshes its records of tenants and of owners on a timer.
+  return paths.filter((path) => path !== '/v1/tenant-access' && path !== '/v1/run-owners');
 }
 
 it('takes one request to authorise, start and report on a run, and one for its result', async () => {

@@ -1,8 +1,9 @@
 import { createHmac } from 'node:crypto';
 import Type from 'typebox';
 import { expect, it } from 'vitest';
+import { isUnknownToNode } from '../../../api/control/protocol.ts';
 import { checkBody } from '../../../api/control/socket.ts';
-import { isUnknownToNode, receiveOnEarlierNode } from '../../../api/http/earlier-nodes.ts';
+import { receiveOnEarlierNode } from '../../../api/http/earlier-nodes.ts';
 import { checker, parseBody, success } from '../../../contracts/index.ts';
 import { TriggerRequestSchema } from '../../../runtime/triggers/node-triggers.ts';
 import { SimulatedTriggers } from '../../support/simulated-triggers.ts';

@@ -1,0 +1,93 @@
+/** The request sockets of an application, one for each of its URLs. They tell it which node owns a run. */
+import { partitionOf, runIdForKey } from '../../contracts/runs/run-address.ts';
+import { pause } from '../client/waiting.ts';
+import { RequestSocket } from './request-socket.ts';
+import type { ReplicaSocket, SocketEvents } from './tools/replica-socket.ts';
+
+/** Names the run of a request by its ID, or by the idempotency key from which that follows. */
+export type RunAddress = { readonly run: string } | { readonly key: string };
+
+/** A node, and the URL that leads to it without another node. */
+export interface NodeAddress {
+  readonly node: string;
+  readonly url: string;
+}
+
+export interface ChosenSocket {
+  readonly url: string;
+  readonly socket: RequestSocket;
+}
+
+/** An unreachable URL must not delay the start of an application for long. */
+const SETTLE_MS = 1_000;
+
+export class NodeSockets {
+  readonly #sockets: readonly ChosenSocket[];
+  readonly #settled = new AbortController();
+  #byPartition: (ChosenSocket | undefined)[] = [];
+  #ownTenant = '';
+
+  constructor(
+    urls: readonly string[],
+    connect: (url: string, events: SocketEvents) => ReplicaSocket,
+  ) {
+    this.#sockets = urls.map((url) => ({
+      url,
+      socket: new RequestSocket(
+        (events) => connect(url, events),
+        () => this.#onChange(),
+      ),
+    }));
+  }
+
+  /** Resolves when each gateway has answered or refused, or after a moment. */
+  settled(): Promise<void> {
+    return pause(SETTLE_MS, this.#settled.signal);
+  }
+
+  /** Lists each node that a gateway reaches now. */
+  nodes(): readonly NodeAddress[] {
+    const all = this.#sockets.flatMap(({ url, socket }) =>
+      (socket.gateway?.nodes ?? []).map(({ node }) => ({ node, url })),
+    );
+    return [...new Map(all.map((each) => [each.node, each])).values()];
+  }
+
+  /** Returns the URLs for which no node is known. */
+  silentUrls(): readonly string[] {
+    return this.#sockets.flatMap(({ url, socket }) => (socket.gateway?.nodes.length ? [] : url));
+  }
+
+  /** Returns the socket that leads to a run's owner, or else that of `usualUrl`, if it is open. */
+  choose(
+    address: RunAddress | undefined,
+    tenant: string | undefined,
+    usualUrl: string,
+  ): ChosenSocket | undefined {
+    const owner = address && this.#sockets.length > 1 && this.#ownerOf(address, tenant);
+    const chosen = owner || this.#sockets.find(({ url }) => url === usualUrl);
+    return chosen?.socket.gateway ? chosen : undefined;
+  }
+
+  close(): void {
+    for (const { socket } of this.#sockets) socket.close();
+  }
+
+  #ownerOf(address: RunAddress, tenant = this.#ownTenant): ChosenSocket | undefined {
+    const run = 'run' in address ? address.run : runIdForKey(tenant, address.key);
+    return this.#byPartition[partitionOf(run, this.#byPartition.length)];
+  }
+
+  #onChange(): void {
+    const counts = this.#sockets.flatMap(({ socket }) => socket.gateway?.nodes ?? []);
+    const count = Math.max(1, ...counts.map((each) => each.count));
+    this.#byPartition = Array.from({ length: count });
+    for (const chosen of this.#sockets) {
+      const { nodes = [], tenant = this.#ownTenant } = chosen.socket.gateway ?? {};
+      this.#ownTenant = tenant;
+      for (const node of nodes.filter((each) => each.count === count))
+        for (const partition of node.owned) this.#byPartition[partition] = chosen;
+    }
+    if (this.#sockets.every(({ socket }) => socket.isSettled)) this.#settled.abort();
+  }
+}
