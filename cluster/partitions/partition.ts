@@ -366,9 +366,9 @@ export class Partition {
   }
 
   async #flush(): Promise<void> {
-    // Writes of the same event loop iteration, and those that arrive during an append, share a record.
-    await new Promise<void>((go) => this.#parts.ports.timers.immediate(go));
     do {
+      // Writes of the same event loop iteration, and those that arrive during an append, share a record.
+      await new Promise<void>((go) => this.#parts.ports.timers.immediate(go));
       const next = this.#queue.take(this.#recordBytes);
       const { writes: batch, bytes } = next;
       const usage = batch.flatMap(({ write }) =>

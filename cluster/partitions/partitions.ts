@@ -26,6 +26,7 @@ import { Partition } from './partition.ts';
 import { partitionOf } from './partition-keys.ts';
 import { Preloader } from './preloader.ts';
 import { type NodeLease, runLeases } from './run-lease.ts';
+import { sharedImmediate } from './shared-immediate.ts';
 
 /** The work that lives in partitions, such as runs. */
 export interface PartitionWork {
@@ -88,6 +89,8 @@ const FLUSH_MS = 2_000;
 export class Partitions {
   readonly count: number;
   readonly #parts: PartitionsParts;
+  /** With these, the appends of all partitions leave together. */
+  readonly #writerPorts: Ports;
   readonly #leases: NodeLeases<NodeLease>;
   readonly #preloader: Preloader;
   readonly #isolation: Isolation;
@@ -109,6 +112,8 @@ export class Partitions {
     const { node, count, state, logs, catalog, ports, log, standingOf } = parts;
     this.count = count;
     this.#parts = parts;
+    const timers = { after: ports.timers.after, immediate: sharedImmediate(ports.timers) };
+    this.#writerPorts = { ...ports, timers };
     this.#assignment = assignPartitions([], count);
     this.#leases = new NodeLeases({
       node,
@@ -413,7 +418,8 @@ export class Partitions {
   }
 
   async #acquire(number: number): Promise<void> {
-    const { node, logs, catalog, ports, log, work, audit, snapshotBytes } = this.#parts;
+    const { node, logs, catalog, log, work, audit, snapshotBytes } = this.#parts;
+    const ports = this.#writerPorts;
     const partition: Partition = new Partition(number, {
       node,
       logs,

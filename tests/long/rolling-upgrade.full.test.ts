@@ -10,6 +10,7 @@ import { openSqliteJournal } from '../../store/index.ts';
 import { startTestNats } from '../support/nats.ts';
 import { installNextRelease } from '../support/next-release.ts';
 import { freePort, freePortRange } from '../support/ports.ts';
+import { machineAt, START_MS } from '../support/releases.ts';
 import { metricAt } from '../support/scrape.ts';
 import { dataDir, finished, root, startSkein } from '../support/skein-command.ts';
 import { NIGHTLY } from '../support/tiers.ts';
@@ -18,7 +19,6 @@ import { withNats } from '../support/with-nats.ts';
 
 const [OLD, NEW] = [DATA_FORMAT, DATA_FORMAT + 1];
 const CALLERS = Number(process.env.SKEIN_UPGRADE_CALLERS ?? 2);
-const START_MS = 150_000;
 const CODE = {
   'counter.ts': `import { defineDurableActor } from 'skein/actor';
     export default defineDurableActor({
@@ -36,34 +36,8 @@ const releases = { [OLD]: root, [NEW]: join(folder.path, 'next') };
 beforeAll(() => installNextRelease(releases[NEW]));
 afterAll(folder.remove);
 
-/** A data directory on which either release runs, as a pod's volume is. */
-function machine(name: string, start: readonly string[]) {
-  const data = join(folder.path, name);
-  let running: { child; ended; release: number } | undefined;
-  const run = (release: number, ...args: string[]) =>
-    finished(startSkein(args, data, releases[release]));
-  const stop = async () => {
-    running?.child.kill('SIGTERM');
-    await running?.ended;
-  };
-  return {
-    data,
-    stop,
-    run,
-    kill: (signal) => running?.child.kill(signal),
-    skein: (...args: string[]) => run(running.release, ...args),
-    /** Resolves once the node is ready, or with its output if it exits. */
-    async switchTo(release: number) {
-      await stop();
-      const child = startSkein(start, data, releases[release]);
-      running = { child, ended: finished(child), release };
-      const isReady = async () => (await run(release, 'status', '--wait', '5s')).code === 0;
-      await until(`${name} is ready`, async () => child.exitCode !== null || isReady(), START_MS);
-      return child.exitCode === null ? undefined : running.ended;
-    },
-    format: () => JSON.parse(fs.readFileSync(join(data, 'format.json'), 'utf8')).format,
-  };
-}
+const machine = (name: string, start: readonly string[]) =>
+  machineAt(join(folder.path, name), start, releases);
 
 async function formatsInJournal(data: string) {
   const file = join(data, 'journal.db');

@@ -11,10 +11,10 @@ import {
   valueIn,
 } from '../../../contracts/index.ts';
 import { NodeLeases } from '../../partitions/node-leases.ts';
+import { sharedImmediate } from '../../partitions/shared-immediate.ts';
 import { takeOverMs } from '../../placement/lease-terms.ts';
 import { place } from '../../placement/rendezvous.ts';
 import { parseLogName } from '../storage/log-records.ts';
-import { sharedImmediate } from '../storage/shared-immediate.ts';
 import { mayHaveTenant } from '../storage/tenant-rows.ts';
 import type { TypeAccess } from '../type-access.ts';
 import {

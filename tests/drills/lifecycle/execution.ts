@@ -1,7 +1,7 @@
 /** Executes a scenario on virtual time, ends its faults, lets the runs settle and applies the rules. */
 import type { ApplicationHit } from '../../../actors/index.ts';
 import type { SimulatedTime } from '../../../chaos/environment/index.ts';
-import { sleep } from '../../../contracts/index.ts';
+import { sleep, valueIn } from '../../../contracts/index.ts';
 import { awaitCallFaults, resumeAfterLosses } from './call-faults.ts';
 import { Client } from './client.ts';
 import { type Fleet, SCHEDULE } from './fleet.ts';
@@ -38,6 +38,7 @@ export interface ExecutionOptions {
 const OBSERVE_MS = 4_000;
 /** This exceeds the longest sleep, call and backoff of one generated run. */
 const STALLED_MS = 200_000;
+const AUDIT_PAGE = 1_000;
 const SCENARIO_MS_MAX = 7_200_000;
 
 export async function execute(
@@ -66,6 +67,7 @@ export async function execute(
     const client = new Client(fleet, history, time, traceOf('client'));
     const world = { fleet, client, services, history, time, sleep: (ms) => sleep(time.timers, ms) };
     await play(world, releases, traceOf('operation'));
+    await readPermits(world);
     return violationsIn(history);
   });
   return { history, violations };
@@ -92,6 +94,18 @@ async function play(world: World, { subscribers }: Releases, trace: Trace): Prom
   }
   if (hasTills) await settleTills(world);
   if (hasSubscribers) await awaitSweeps(world);
+}
+
+async function readPermits({ fleet, history }: World): Promise<void> {
+  await fleet.recovered;
+  for (const { node } of fleet.replicas)
+    for (let untilMs = Number.MAX_SAFE_INTEGER; untilMs > 0;) {
+      const query = { kind: 'audit', isHere: true, limit: AUDIT_PAGE, untilMs } as const;
+      const entries = valueIn(await node.query(query));
+      for (const { body } of entries.filter(({ type }) => type === 'policy.permitted'))
+        history.permits.add(`${body.correlationId} ${body.request.resource.id}`);
+      untilMs = entries.length < AUDIT_PAGE ? 0 : Math.floor(entries[0].atMs) + 1;
+    }
 }
 
 /** Waits until every failure has been swept. A handler that a sweep starts fails too, which may need another. */

@@ -136,6 +136,8 @@ export class History {
   readonly booked = new Map<string, number>();
   /** Each run of a subscriber has one entry. */
   readonly events: HandledEvent[] = [];
+  /** The correlation ID and the tool of each permit that the audit log of any node has in the end. */
+  readonly permits = new Set<string>();
   /** The time at which each release was first deployed. */
   readonly deployedAtMs = new Map<number, number>();
   /** The time at which the first node with the tool `invoice` was ready. */

@@ -80,6 +80,16 @@ const omitsNonces: StartNode = (options, ports) =>
     openStores: async (...args) =>
       success({ ...valueIn(await ports.openStores(...args)), activeFormat: () => 5 }),
   });
+const dropsAuditRecords: StartNode = (options, ports) =>
+  startNode(options, {
+    ...ports,
+    openStores: async (...args) => {
+      const { journal, ...stores } = valueIn(await ports.openStores(...args));
+      const append = (stream, ...rest) =>
+        journal.append(stream === 'audit' ? 'elsewhere' : stream, ...rest);
+      return success({ ...stores, journal: { ...journal, append } });
+    },
+  });
 const dropsLimit = (limit: string): StartNode =>
   withOptions(({ tools }) => ({
     tools: { ...tools, ship: { ...tools.ship, [limit]: undefined } },
@@ -246,6 +256,7 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
     { kind: 'reuse ID', after: 'erasure', job: 'j2' },
   ]),
   runsStayInTheirTrace: bug(withRequests({ callerTrace: undefined }), [starting('plain', 1)]),
+  effectsAreAudited: bug(dropsAuditRecords, [starting('plain', 1, CHARGE)]),
   callsKeepTheirContext: bug(dropsContexts, [starting('plain', 1)]),
   schedulesWait: bug(skipsOverlaps, [{ kind: 'wait', ms: 270_000 }], { scheduledRunMs: 130_000 }),
   pausedActorsTakeNoTurns: bug(

@@ -1,21 +1,16 @@
-/**
- * Requests with a `traceparent` work in a cluster of this release and the previous one, whichever node receives them.
- * SKEIN_PREVIOUS_RELEASE names an installed checkout of that release. Without it, the test installs one in the cache folder.
- */
+/** Requests with a `traceparent` work in a cluster of this release and the previous one, whichever node receives them. */
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { checkoutOf, installRelease } from '../../../dev/bench/harness/earlier-release.ts';
 import { connect } from '../../../entry/app.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { freePort } from '../../support/ports.ts';
+import { previousRelease, START_MS } from '../../support/releases.ts';
 import { dataDir, finished, root, startSkein } from '../../support/skein-command.ts';
 import { traceparentOf } from '../../support/traced-shop.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
-const PREVIOUS = '454d930a';
-const START_MS = 150_000;
 const CODE = `import { defineDurableActor } from 'skein/actor';
   import { workflow } from 'skein/workflow';
   export const counter = defineDurableActor({
@@ -24,13 +19,6 @@ const CODE = `import { defineDurableActor } from 'skein/actor';
   export const order = workflow('order', (ctx, key) => ctx.actor('counter', key).add(1), {
     capabilities: { actor: { kinds: ['counter'] } },
   });`;
-
-function previousRelease(): string {
-  const given = process.env.SKEIN_PREVIOUS_RELEASE;
-  if (given) return given;
-  installRelease(PREVIOUS, () => undefined);
-  return checkoutOf(PREVIOUS);
-}
 
 async function startMember(release: string, data: string, flags: readonly string[]) {
   const port = await freePort();

@@ -1,6 +1,6 @@
 import { setImmediate as nextTask } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { sharedImmediate } from '../../../cluster/virtual-actors/storage/shared-immediate.ts';
+import { sharedImmediate } from '../../../cluster/partitions/shared-immediate.ts';
 import { realTimers } from '../../../host/index.ts';
 
 it('runs all callbacks before the microtask in which the NATS client would write to its socket', async () => {

@@ -1,6 +1,7 @@
 /** A rule reads a history and yields a message for each violation. Every export of these modules is one. */
 import type { History } from '../history.ts';
 import * as actorRepairs from './actor-repairs.ts';
+import * as audit from './audit.ts';
 import * as effects from './effects.ts';
 import * as failureEvents from './failure-events.ts';
 import * as faultScopes from './fault-scopes.ts';
@@ -31,6 +32,7 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...reusedIds,
   ...schedules,
   ...traces,
+  ...audit,
   ...actorRepairs,
   ...failureEvents,
   ...faultScopes,

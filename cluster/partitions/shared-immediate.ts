@@ -1,4 +1,4 @@
-import type { Timers } from '../../../contracts/index.ts';
+import type { Timers } from '../../contracts/index.ts';
 
 /**
  * Returns an `immediate` whose callbacks run in one task, with no microtasks between them. The appends
