@@ -172,6 +172,7 @@ export { HeartbeatWatch } from './workflow/heartbeat-watch.ts';
 export {
   LocalCalls,
   type LocalCallsParts,
+  type PlannedCall,
   type RunsSender,
 } from './workflow/local-calls.ts';
 export { PendingItems } from './workflow/pending-items.ts';

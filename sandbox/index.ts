@@ -136,6 +136,7 @@ export {
   type ActionFacts,
   type AuditFact,
   actionHash,
+  grantedRequest,
   guardedAction,
   guardedCall,
   guardedToolCall,

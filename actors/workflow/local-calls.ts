@@ -30,10 +30,12 @@ import {
   type Clearance,
   clearAhead,
   diagnostics,
+  grantedRequest,
   guardedAction,
   guardedCall,
   guardedToolCall,
   type HaltCheck,
+  type PolicyRequest,
   type Principal,
   principalOf,
   runPolicyOf,
@@ -93,8 +95,12 @@ export interface ActorCallInput {
   readonly input?: Json;
 }
 
-/** The workflow that is going to call a tool. */
-export type ToolCaller = Pick<LocalCall, 'caller' | 'tenant' | 'correlationId' | 'grants'>;
+/** A call whose start is about to be written. */
+export interface PlannedCall
+  extends Pick<LocalCall, 'caller' | 'tenant' | 'correlationId' | 'grants'> {
+  /** Names the writer, if its append can replicate the audit record. */
+  readonly carrier: string | undefined;
+}
 
 /** Calls tools and actors on behalf of workflows. */
 export class LocalCalls {
@@ -131,16 +137,25 @@ export class LocalCalls {
 
   /**
    * Permits a call of a tool ahead of its start, if that needs no wait and no approval. Otherwise it returns undefined,
-   * and `authorizeTool` decides. `carrier` names the writer whose next append can replicate the audit record.
+   * and `authorizeTool` decides.
    */
-  clearTool(
-    name: string,
-    { caller, tenant, correlationId, grants }: ToolCaller,
-    carrier: string | undefined,
+  clearTool(name: string, call: PlannedCall): Clearance | undefined {
+    if (this.#parts.halted?.({ skill: name, tenant: call.tenant })) return undefined;
+    return this.#clear(toolCallRequest(principalOf(call.caller, call.tenant), name), call);
+  }
+
+  /** Like `clearTool`, for a call of an actor. */
+  clearActor(kind: string, given: Json, call: PlannedCall): Clearance | undefined {
+    const asked = { name: 'actor.ask', args: argumentsOf(kind, given) };
+    const request = grantedRequest(asked, call.grants, principalOf(call.caller, call.tenant));
+    return request && this.#clear(request, call);
+  }
+
+  #clear(
+    request: PolicyRequest,
+    { correlationId, carrier, grants }: PlannedCall,
   ): Clearance | undefined {
-    const { system, policy, policyGeneration, halted } = this.#parts;
-    if (halted?.({ skill: name, tenant })) return undefined;
-    const request = toolCallRequest(principalOf(caller, tenant), name);
+    const { system, policy, policyGeneration } = this.#parts;
     const terms = { grants, policyGeneration: policyGeneration?.() ?? 0 };
     return clearAhead(system, policy, { request, correlationId, carrier }, terms);
   }
@@ -153,9 +168,6 @@ export class LocalCalls {
   ): Promise<Result<unknown>> {
     const error = this.#parts.halted?.({ skill: name, tenant: call.tenant });
     if (error) return { ok: false, error };
-    // The policy may have changed while the attempt's start was being written.
-    if (call.clearance?.generation === (this.#parts.policyGeneration?.() ?? 0))
-      return call.abort.signal.aborted ? CANCELLED : success(null);
     const request = requestOf('tool.call', [name, input ?? null], call);
     const allowed = await guardedToolCall(request, await this.#policyContext(call));
     return allowed.ok && call.abort.signal.aborted ? CANCELLED : allowed;
@@ -183,11 +195,7 @@ export class LocalCalls {
         version,
         run,
       );
-    const request = requestOf(
-      'actor.ask',
-      [kind, key ?? null, type ?? null, payload ?? null],
-      call,
-    );
+    const request = requestOf('actor.ask', argumentsOf(kind, given), call);
     const effects = { actor: { ask, tell: ask } };
     return guardedCall(request, grants, effects, await this.#policyContext(call));
   }
@@ -221,8 +229,9 @@ export class LocalCalls {
       : allowed;
   }
 
-  #policyContext({ caller, tenant, correlationId, grants }: LocalCall) {
-    return this.#policyContextOf(principalOf(caller, tenant), correlationId, grants);
+  async #policyContext({ caller, tenant, correlationId, grants, clearance }: LocalCall) {
+    const context = await this.#policyContextOf(principalOf(caller, tenant), correlationId, grants);
+    return { ...context, recordedDecision: clearance?.decision };
   }
 
   async #policyContextOf(
@@ -236,6 +245,11 @@ export class LocalCalls {
     const { clock, timers } = system;
     return { policy, principal, correlationId, clock, timers };
   }
+}
+
+function argumentsOf(kind: string, given: Json): readonly Json[] {
+  const { key, method, input } = Object(given) as ActorCallInput;
+  return [kind, key ?? null, method ?? null, input ?? null];
 }
 
 const requestOf = (name: string, args: readonly Json[], call: LocalCall) => ({

@@ -42,7 +42,7 @@ export interface LocalCall {
   /** The name of the calling workflow. Default: that of its package. */
   readonly workflow?: string | undefined;
   readonly grants: CapabilityGrants;
-  /** Set if `clearTool` has permitted this attempt, and its start has become durable since. */
+  /** Set if the policy has permitted this attempt ahead of its start, which has become durable since. */
   readonly clearance?: Clearance | undefined;
   readonly runId: RunId;
   readonly tenant: TenantId;

@@ -323,6 +323,7 @@ export class CallTargets {
       wanted: name,
       isSingleEffect: true,
       isTool: true,
+      clear: (call) => workflows.calls.clearTool(name, call),
     };
     const isDelivered = workflows.connected && this.#run.recordOf(step, 0)?.delivery;
     if (isDelivered || (!tool && this.connected.isAwaited(name))) {
@@ -370,6 +371,7 @@ export class CallTargets {
       input,
       wanted: kind,
       isSingleEffect: true,
+      clear: (call) => calls.clearActor(kind, input, call),
       perform: (attempt) =>
         this.#perform(attempt, ACTOR_TIMEOUT_MS, (call) =>
           calls.actor(kind, input, call, withNonce(call.task, this.#run.record.started), version),

@@ -43,9 +43,10 @@ export interface PolicyTerms {
   readonly policyGeneration?: number;
 }
 
-/** A permit that was given ahead of its effect. It holds while the policy has this generation. */
+/** A permit that was given and recorded ahead of its effect. The policy is asked again just before the effect. */
 export interface Clearance {
-  readonly generation: number;
+  /** The ID of the decision. */
+  readonly decision: string;
   /** The audit record that the carrier must make durable before the effect. A repeated decision has none. */
   readonly record?: DecisionRecord | undefined;
 }
@@ -178,7 +179,7 @@ export class PolicyAgent {
     const { records, more } = this.#addToWindow({ ...effect, decision, isEffect: true });
     const isCarried = effect.carrier !== undefined && this.#window.firstRecords > before;
     this.#send({ records: isCarried ? records.slice(0, -1) : records, more });
-    return { generation, record: isCarried ? records.at(-1) : undefined };
+    return { decision: decision.id, record: isCarried ? records.at(-1) : undefined };
   }
 
   #addToWindow(fact: AuditFact): AuditBatch {

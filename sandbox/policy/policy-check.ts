@@ -98,6 +98,8 @@ export interface PolicyCheckContext {
   readonly timers: Timers;
   /** How long a call waits for the audit log before it fails with an outage. By default it waits until it ends. */
   readonly patienceMs?: number | undefined;
+  /** The ID of a permit for this call whose audit record is durable already. A changed policy gives another ID. */
+  readonly recordedDecision?: string | undefined;
 }
 
 /**
@@ -119,6 +121,17 @@ export async function guardedCall(
     refuseBeforeApproval: () => refuseBeforeApproval(call, effects),
     serve: () => serveCall(call, permitted, effects),
   });
+}
+
+/** Describes a host call to the policy. Returns undefined if its capability would refuse it anyway. */
+export function grantedRequest(
+  call: Pick<CapabilityCall, 'name' | 'args'>,
+  grants: CapabilityGrants,
+  principal: Principal,
+): PolicyRequest | undefined {
+  const described = describe(call);
+  const request = described && { principal, action: call.name, ...described };
+  return request && !refuseCall(call, withinDecision(grants, request)) ? request : undefined;
 }
 
 /**
@@ -201,6 +214,7 @@ async function guarded(
   }
   // An external effect is reported to the audit log before it is performed, in case the node dies
   // midway.
+  if (isLow && decision.id === context.recordedDecision) return serve();
   if (isLow) {
     audit(context, fact);
     const stalled = context.policy?.confirmAudit && (await untilReplicated(call, context));
@@ -241,7 +255,7 @@ async function untilReplicated(
  * Describes a call for the policy. Returns undefined for an unknown action or possibly truncated
  * text.
  */
-function describe(call: CapabilityCall): CapabilityAction | undefined {
+function describe(call: Pick<CapabilityCall, 'name' | 'args'>): CapabilityAction | undefined {
   const action = Object.hasOwn(ACTIONS, call.name) ? actionOf(call) : undefined;
   const texts = action ? [action.resource.id, ...Object.values(action.attributes).flat()] : [];
   const isUntruncated = texts.every(

@@ -79,7 +79,7 @@ export interface Attempt {
   readonly retriesThrown?: true;
   /** The call executes a function of an application. */
   readonly isTool?: true;
-  /** The policy has permitted this attempt of a tool before its start was written. */
+  /** The policy has permitted this attempt before its start was written. */
   readonly clearance?: Clearance | undefined;
 }
 

@@ -1,7 +1,7 @@
 /** A step in progress: its calls, their concurrency limit, and their results in order. */
 
 import { basename } from 'node:path';
-import type { Execution, LocalCall } from '../../../actors/index.ts';
+import type { Execution, LocalCall, PlannedCall } from '../../../actors/index.ts';
 import {
   type Clock,
   type Json,
@@ -13,6 +13,7 @@ import {
   type Step,
   skeinError,
 } from '../../../contracts/index.ts';
+import type { Clearance } from '../../../sandbox/index.ts';
 import type { RunFailure } from '../../history/events.ts';
 import type { Permit } from '../../limits/call-limiter.ts';
 import type { Dependency } from '../../limits/dependency.ts';
@@ -35,6 +36,8 @@ export interface LiveCall extends Attempt {
   readonly wanted: string;
   /** Executes an attempt in place of the skill pool. Never rejects. */
   readonly perform?: (attempt: LiveCall) => Promise<Execution>;
+  /** Asks the policy for an attempt before its start is written. */
+  readonly clear?: (call: PlannedCall) => Clearance | undefined;
   /** Returns the terms on which a failed attempt is retried, if they depend on how far it got. */
   readonly afterFailure?: (call: LiveCall, error: SkeinError) => LiveCall;
   /** Set for a tool that replicas serve. */
@@ -72,6 +75,7 @@ export type CallTarget = Pick<
   | 'input'
   | 'wanted'
   | 'perform'
+  | 'clear'
   | 'afterFailure'
   | 'connected'
   | 'embedded'

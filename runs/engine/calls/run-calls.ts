@@ -234,7 +234,7 @@ export class RunCalls implements CallControl {
   /** Executes an attempt once this turn's events are durable. */
   schedule(call: LiveCall): void {
     if (isConnected(call)) this.#connected?.dispatch(call);
-    else if (!call.embedded) this.#scheduled.push(call);
+    else if (!call.embedded) this.#scheduled.push(this.withClearance(call));
     else
       this.#limited.admit(call, call.embedded, (admitted) =>
         this.#scheduled.push(this.withClearance(admitted)),
@@ -247,13 +247,14 @@ export class RunCalls implements CallControl {
   }
 
   withClearance<Call extends LiveCall>(call: Call): Call {
+    if (!call.clear) return call;
     // An attempt that the history omits has no append that could carry its audit record.
     if (this.notes.omits(call) || this.#unwritten.isEmpty) return { ...call, clearance: undefined };
     const { args, log } = this.#run;
     const { tenant, correlationId } = args;
-    const caller = { caller: codeOf(args), tenant, correlationId, grants: call.contract.grants };
     const carrier = log.carriesAudit ? this.#ctx.self.path : undefined;
-    const clearance = args.workflows.calls.clearTool(call.wanted, caller, carrier);
+    const { grants } = call.contract;
+    const clearance = call.clear({ caller: codeOf(args), tenant, correlationId, grants, carrier });
     if (clearance?.record) this.#unwritten.addAudit(clearance.record as unknown as Json);
     return { ...call, clearance };
   }

@@ -106,7 +106,7 @@ export interface WorkflowParts {
   readonly deployedTools?: DeployedTools | undefined;
   readonly calls: Pick<
     LocalCalls,
-    'callers' | 'tool' | 'clearTool' | 'authorizeTool' | 'actor' | 'authorize'
+    'callers' | 'tool' | 'clearTool' | 'clearActor' | 'authorizeTool' | 'actor' | 'authorize'
   >;
   /** Without it, no application can serve tools to this node. */
   readonly connected?: ConnectedTools | undefined;

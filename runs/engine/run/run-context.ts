@@ -45,7 +45,7 @@ export interface CallControl {
   start(live: LiveStep, index: number, target: CallTarget): void;
   /** Fails a call that cannot start, or pauses the run if its budget is exhausted and the plan asks for that. */
   cannotStart(call: LiveCall, error: SkeinError): void;
-  /** Returns the attempt of a tool with the policy's permit, if that can be had before the attempt's start is written. */
+  /** Returns an attempt with the policy's permit, if that can be had before the attempt's start is written. */
   withClearance<Call extends LiveCall>(call: Call): Call;
   /** Waits until the call's start is durable. Returns an error if the call must not be made. */
   beforeEffect(call: LiveCall): Promise<SkeinError | undefined>;

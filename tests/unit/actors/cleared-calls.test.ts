@@ -1,4 +1,4 @@
-/** A call of a tool that the policy has permitted before its start was written. */
+/** A call of a tool or an actor that the policy has permitted before its start was written. */
 import { expect, it } from 'vitest';
 import { LocalCalls } from '../../../actors/index.ts';
 import { skeinError } from '../../../contracts/index.ts';
@@ -31,6 +31,7 @@ async function node(isReplicated) {
     policy: { policy, audit: kit.system.spawn(auditActor, state), approvals: policy, isReplicated },
     policyGeneration: () => state.generation,
     halted: () => state.halt,
+    askActor: async () => ({ ok: true, value: 'answer' }),
   });
   const authorize = (clearance, more = {}) => {
     const call = { ...CALLER, task: 't', abort: new AbortController(), clearance, ...more };
@@ -43,8 +44,8 @@ async function node(isReplicated) {
     const denied = { kind: 'denied', reason: 'no more', generation: ++state.generation };
     kit.system.tell(policy, 'install', denied);
   };
-  const clear = (carrier) => calls.clearTool('charge', CALLER, carrier);
-  return Object.assign(state, { kit, authorize, deny, clear });
+  const clear = (carrier) => calls.clearTool('charge', { ...CALLER, carrier });
+  return Object.assign(state, { kit, calls, authorize, deny, clear });
 }
 
 it('leaves its first record to each writer, and waits for no replication', async () => {
@@ -89,4 +90,20 @@ it('is refused if the tool is halted or the call is cancelled during the write',
     atMs: 0,
   });
   expect(await alone.authorize(clearance)).toMatchObject({ error: { code: 'HALTED' } });
+});
+
+it('of an actor waits for no replication either, and is cleared only within its grant', async () => {
+  const cluster = await node(true);
+  const input = { key: 'ada', method: 'add', input: 1 };
+  const call = { ...CALLER, grants: { actor: { kinds: ['account'] } }, carrier: 'incarnation 1' };
+  expect(cluster.calls.clearActor('vault', input, call)).toBeUndefined();
+  const clearance = cluster.calls.clearActor('account', input, call);
+  expect(clearance.record.request).toMatchObject({
+    action: 'actor.ask',
+    attributes: { key: 'ada' },
+  });
+  const made = { ...call, task: 't', abort: new AbortController(), clearance };
+  const answer = await settled(cluster.kit, cluster.calls.actor('account', input, made));
+  expect(answer).toEqual({ ok: true, value: 'answer' });
+  expect(cluster).toMatchObject({ records: [], confirmations: 0 });
 });
