@@ -26,8 +26,14 @@ type Open = (
 ) => Promise<Result<{ readonly close: () => Promise<unknown> }>>;
 
 const OPENERS: Readonly<Record<string, Open>> = {
-  journal: (file, recovers) =>
-    openSqliteJournal({ file, clock, timers, onDamage: recovers ? 'keep-prefix' : 'fail' }),
+  journal: async (file, recovers) => {
+    const onDamage = recovers ? 'keep-prefix' : 'fail';
+    const packing = { prefixes: [], isAllowed: () => true };
+    const opened = await openSqliteJournal({ file, clock, timers, onDamage, packing });
+    // A journal takes its newest schema with its first write.
+    if (opened.ok) valueIn(await opened.value.append('a', [{ type: 'noted', body: null }]));
+    return opened;
+  },
   'key-value': (file, recovers) =>
     openSqliteKeyValue({ file, clock, timers, onDamage: recovers ? 'keep-readable' : 'fail' }),
   state: (file, recovers) =>
