@@ -31,6 +31,19 @@ interface QuotaRequest {
   readonly mayJoin?: boolean;
 }
 
+/** The requests of one turn of the event loop share a look at the nodes' files, which costs more than a request. */
+function oncePerTurn<T>(read: () => T): () => T {
+  let recent: { readonly value: T } | undefined;
+  return () => {
+    if (recent) return recent.value;
+    recent = { value: read() };
+    realPorts.timers.immediate(() => {
+      recent = undefined;
+    });
+    return recent.value;
+  };
+}
+
 /** Admission control for the runs of tenants. */
 export class Quotas {
   readonly #terms: TenantLimits;
@@ -48,10 +61,11 @@ export class Quotas {
     records?: Pick<TenantCache, 'of'>,
   ) {
     const cluster = new CachedConfig(dataDir);
+    const clusterItems = oncePerTurn(() => cluster.current());
     this.#terms = new TenantLimits(
       dataDir,
       onBroken,
-      () => cluster.current().get('tenants'),
+      () => clusterItems().get('tenants'),
       (tenant) => success(records?.of(tenant) ?? null),
     );
     this.#windows = new RateWindows(ports.clock);
