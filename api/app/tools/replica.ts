@@ -172,7 +172,10 @@ export class Replica {
     this.#recent.get(id)?.cancel();
     this.#recent.set(
       id,
-      this.#parts.timers.after(LAST_RESULTS_MS, () => this.#recent.delete(id)),
+      this.#parts.timers.after(LAST_RESULTS_MS, () => {
+        this.#recent.delete(id);
+        this.#leaveIfIdle();
+      }),
     );
   }
 
