@@ -514,6 +514,7 @@ export {
   parseLeniently,
 } from './values/parse-json.ts';
 export { estimateBytes, type PlainCopy, plainCopy } from './values/plain-copy.ts';
+export { plainJsonText } from './values/plain-json.ts';
 export { RefusedPart } from './values/refused-part.ts';
 export {
   decodeValue,

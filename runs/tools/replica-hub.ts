@@ -4,6 +4,7 @@ import {
   type ByteStream,
   type Failure,
   failure,
+  jsonEndingWith,
   type ReplicaHello,
   type Result,
   type SkeinError,
@@ -228,8 +229,12 @@ function refuseUngranted(names: readonly string[], { tools }: ReplicaGrant): Fai
   return failure('CAPABILITY_DENIED', { capability: `tool ${refused}`, reason });
 }
 
-const write = (stream: ByteStream, message: ToReplica): void =>
-  stream.write(Buffer.from(`${JSON.stringify(message)}\n`));
+/** The input of a call has usually been encoded before. */
+function write(stream: ByteStream, message: ToReplica): void {
+  const input = message.type === 'call' ? message.input : undefined;
+  const text = input ? jsonEndingWith({ ...message, input }, 'input') : JSON.stringify(message);
+  stream.write(Buffer.from(`${text}\n`));
+}
 
 /** Passes on each line of a stream. The sender must bound their length. */
 function readLines(stream: Pick<ByteStream, 'onData'>, take: (line: string) => void): void {

@@ -9,9 +9,12 @@ import {
   type FromReplica,
   failure,
   flawOfLimits,
+  type Json,
   jsonArgumentError,
+  keepEncoded,
   parseJson,
   parseLeniently,
+  plainJsonText,
   type ReplicaHello,
   type Result,
   type SkeinError,
@@ -158,10 +161,25 @@ export function readMessage(text: string): Result<Exclude<FromReplica, ReplicaHe
 }
 
 function storableJson(text: string, argument: string): Result<unknown> {
+  // Most replicas send what `JSON.stringify` writes. One comparison then shows that the value is exact and storable.
+  const value = parseLeniently(text);
+  if (plainJsonText(value) === text) {
+    keepOutputText(value, text);
+    return success(value);
+  }
   const parsed = parseJson(text);
   if (!parsed.ok) return failure('ARGUMENT_INVALID', jsonArgumentError(argument, parsed.error));
   const checked = checkedJson(parsed.value, argument);
   return checked.ok ? parsed : checked;
+}
+
+/** Lets the run store and pass on the output of a result without encoding it again. `text` is what `JSON.stringify` writes. */
+function keepOutputText(message: unknown, text: string): void {
+  if (typeof message !== 'object' || message === null || !('output' in message)) return;
+  const { output, ...others } = message;
+  if (typeof output !== 'object' || Object.keys(message).at(-1) !== 'output') return;
+  const head = JSON.stringify({ ...others, output: 0 }).slice(0, -'0}'.length);
+  keepEncoded(output as Json, text.slice(head.length, -1));
 }
 
 /** Returns the message that tells a replica why its connection ends. */

@@ -192,6 +192,10 @@ export function readCommand(line: string, workflow: string): Result<IssuedComman
   const text = storedText(command, workflow);
   if (!text.ok) return text;
   keepEncoded(command as unknown as Json, text.value);
+  // The input is measured and sent by itself, and its text lies between that of the other fields.
+  const before = JSON.stringify({ kind, target, input: 0 }).length - '0}'.length;
+  const after = `,"options":${JSON.stringify(options)}}`.length;
+  if (typeof input === 'object') keepEncoded(input as Json, text.value.slice(before, -after));
   return success({ command, digest: commandDigest(line), callers });
 }
 

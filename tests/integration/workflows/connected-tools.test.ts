@@ -1,8 +1,10 @@
 /** Tools that replicas serve, with faults of replicas, connections and nodes, on virtual time. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import { decodeValue, sleep, valueIn } from '../../../contracts/index.ts';
+import { decodeValue, encodedJsonOf, sleep, valueIn } from '../../../contracts/index.ts';
+import { readMessage } from '../../../runs/tools/replica-messages.ts';
+import { readCommand } from '../../../runs/workflow/guest-output.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { OWNER, RELAY, simulatedReplicas } from '../../support/simulated-replicas.ts';
 import { workflowFiles } from '../../support/workflows.ts';
@@ -389,5 +391,30 @@ describe('a replica', () => {
     await time.advance(20);
     expect(await ending(await start(), 1_500)).toBe(code);
     expect(tools().list()).toHaveLength(1);
+  });
+});
+
+describe('the text of a value that the node only passes on', () => {
+  it.each([
+    '{"type":"result","id":"a","output":[{"output":"é"}]}',
+    '{"id":"a\\"b","type":"result","output":{"b":1,"a":[]}}',
+    '{"output":[1],"type":"result","id":"a"}',
+    '{"type": "result", "id": "a", "output": [1.0]}',
+  ])('is that of the output in %s', (text) => {
+    const { output } = valueIn(readMessage(text));
+    expect(encodedJsonOf(output).text).toBe(JSON.stringify(JSON.parse(text).output));
+  });
+
+  it('is not encoded again after it has been checked', () => {
+    const value = [{ name: 'Ada "A"' }];
+    const { output } = valueIn(
+      readMessage(JSON.stringify({ type: 'result', id: 'a', output: value })),
+    );
+    const line = `${JSON.stringify(['call', 'wörk"', value])}\t{"timeout":5}`;
+    const { input } = valueIn(readCommand(line, 'flow')).command;
+    const text = JSON.stringify(value);
+    using stringify = vi.spyOn(JSON, 'stringify');
+    const texts = [encodedJsonOf(output).text, encodedJsonOf(input).text];
+    expect([stringify.mock.calls.length, texts]).toEqual([0, [text, text]]);
   });
 });
