@@ -18,12 +18,14 @@ export interface ChosenSocket {
   readonly socket: RequestSocket;
 }
 
+const FIRST_ANSWER_MS = 5_000;
 /** An unreachable URL must not delay the start of an application for long. */
-const SETTLE_MS = 1_000;
+const OTHER_ANSWERS_MS = 1_000;
 
 export class NodeSockets {
   readonly #sockets: readonly ChosenSocket[];
-  readonly #settled = new AbortController();
+  readonly #oneSettled = new AbortController();
+  readonly #allSettled = new AbortController();
   #byPartition: (ChosenSocket | undefined)[] = [];
   #ownTenant = '';
 
@@ -40,9 +42,10 @@ export class NodeSockets {
     }));
   }
 
-  /** Resolves when each gateway has answered or refused, or after a moment. */
-  settled(): Promise<void> {
-    return pause(SETTLE_MS, this.#settled.signal);
+  /** Resolves when each gateway has answered or refused, or a moment after the first has. */
+  async settled(): Promise<void> {
+    await pause(FIRST_ANSWER_MS, this.#oneSettled.signal);
+    await pause(OTHER_ANSWERS_MS, this.#allSettled.signal);
   }
 
   /** Lists each node that a gateway reaches now. */
@@ -88,6 +91,7 @@ export class NodeSockets {
       for (const node of nodes.filter((each) => each.count === count))
         for (const partition of node.owned) this.#byPartition[partition] = chosen;
     }
-    if (this.#sockets.every(({ socket }) => socket.isSettled)) this.#settled.abort();
+    this.#oneSettled.abort();
+    if (this.#sockets.every(({ socket }) => socket.isSettled)) this.#allSettled.abort();
   }
 }

@@ -80,12 +80,19 @@ withNats.describe('in a cluster', () => {
 
   async function expectDirectRuns(url) {
     await using app = await connectTo(url);
-    await until('each node has a shard of the replica', () =>
-      Object.values(nodes).every((node) => node.replicas.list()[0]?.concurrency === 100),
-    );
+    const hasShard = ({ id, replicas }) =>
+      replicas.slots
+        .candidates({ tool: 'next', tenant: 'default' })
+        .some(({ node }) => node === id);
+    await until('each node has a shard of the replica', () => Object.values(nodes).every(hasShard));
     for (const node of Object.values(nodes)) {
-      await complete(app, idOwnedBy(node));
-      expectAtMost(await crossings.during(() => complete(app, idOwnedBy(node))), DIRECT);
+      const run = () => crossings.during(() => complete(app, idOwnedBy(node)));
+      // The gateways and the application learn of the owners in the background.
+      await until('a run goes straight to its owner', async () => {
+        const { supervisor, peers } = await run();
+        return supervisor + peers === 0;
+      });
+      expectAtMost(await run(), DIRECT);
     }
   }
 
