@@ -3,7 +3,7 @@
  * workflow. Everything that the node stores, exports, logs and backs up is then searched for it.
  */
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -14,6 +14,7 @@ import { valueIn } from '../../contracts/index.ts';
 import { startNode } from '../../entry/start.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import { skeinInProcess } from '../support/in-process-command.ts';
+import { readUnpacked } from '../support/marker-search.ts';
 import { NatsNodes } from '../support/nats-nodes.ts';
 import { handlerOf } from '../support/sandbox.ts';
 import { skillFolders } from '../support/skill-folder.ts';
@@ -90,7 +91,7 @@ const filesUnder = (path: string) =>
   readdirSync(path, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => join(parentPath, name))
-    .map((file) => [file, readFileSync(file)] as const);
+    .map((file) => [file, readUnpacked(file)] as const);
 
 const holding = (text: string, places: readonly (readonly [string, string | Buffer])[]) =>
   places.flatMap(([name, content]) => (content.includes(text) ? name : []));

@@ -3,12 +3,13 @@
  * skills log, store, throw and return the response. All of the node's output and files are then
  * searched for it.
  */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { readUnpacked } from '../support/marker-search.ts';
 import { handlerOf } from '../support/sandbox.ts';
 import { finished, skein, startSkein } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
@@ -140,5 +141,5 @@ it('a secret reaches its host and appears nowhere else', async () => {
 function filesUnder(path: string): readonly Buffer[] {
   return readdirSync(path, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
-    .map((entry) => readFileSync(join(entry.parentPath, entry.name)));
+    .map((entry) => readUnpacked(join(entry.parentPath, entry.name)));
 }

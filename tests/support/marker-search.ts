@@ -50,6 +50,12 @@ function* packsIn(bytes: Buffer): Generator<Buffer> {
     yield* attempt(() => zstdDecompressSync(bytes.subarray(at), options));
 }
 
+/** Reads a file of a data directory for a search: its bytes, followed by the journal events that they compress. */
+export function readUnpacked(file: string): Buffer {
+  const bytes = fs.readFileSync(file);
+  return Buffer.concat([bytes, ...packsIn(bytes)]);
+}
+
 function* markersIn(bytes: Buffer, markers: readonly string[], depth = 0): Generator<string> {
   const text = bytes.toString('latin1');
   yield* text.match(new RegExp(`(${markers.map(RegExp.escape).join('|')})(-[a-z]+)?`, 'g')) ?? [];

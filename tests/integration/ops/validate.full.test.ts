@@ -120,7 +120,7 @@ withNats.describe('the validation checks of a data directory', () => {
   /**
    * Corrupts every occurrence, because database pages also hold stale copies that are never read.
    */
-  const flip = async (file: string, text: string): Promise<void> => {
+  const flip = async (file: string, text: string | Buffer): Promise<void> => {
     const bytes = await readFile(file);
     expect(bytes.indexOf(text)).toBeGreaterThan(0);
     const handle = await openFile(file, 'r+');
@@ -131,7 +131,8 @@ withNats.describe('the validation checks of a data directory', () => {
 
   it.each<[string, (data: string) => Promise<void>]>([
     ['data-directory', (data) => rm(data, { recursive: true })],
-    ['journal', (data) => flip(join(data, 'journal.db'), 'correlationId')],
+    // Every pack of events starts with the magic number of Zstandard.
+    ['journal', (data) => flip(join(data, 'journal.db'), Buffer.from('28b52ffd', 'hex'))],
     ['journal', (data) => rm(join(data, 'journal.db'))],
     ['journal', (data) => rm(join(data, 'journal.db-head'))],
     ['key-value', (data) => truncate(join(data, 'kv.db'), 5_000)],

@@ -1,7 +1,7 @@
 /** A sandboxed skill whose node is killed resumes after the effects that it has completed. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
@@ -9,6 +9,7 @@ import { valueIn } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { Replay } from '../../../runs/index.ts';
 import { startSandbox } from '../../../sandbox/index.ts';
+import { readUnpacked } from '../../support/marker-search.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 import { root } from '../../support/skein-command.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
@@ -163,7 +164,7 @@ it.each([
     );
     expect([outcome, requests]).toMatchObject([expected, sent]);
     for (const file of readdirSync(dataDir).filter((name) => /journal/.test(name)))
-      expect(readFileSync(join(dataDir, file), 'latin1').includes(SECRET), file).toBe(false);
+      expect(readUnpacked(join(dataDir, file)).includes(SECRET), file).toBe(false);
   },
   120_000,
 );

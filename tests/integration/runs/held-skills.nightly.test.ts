@@ -1,5 +1,5 @@
 /** A sandboxed skill that is held for approval resumes without performing a host call again. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import { peerKeyOf } from '../../../features/federation/envelope.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import { Replay } from '../../../runs/index.ts';
 import { startSandbox, voteBytes } from '../../../sandbox/index.ts';
+import { readUnpacked } from '../../support/marker-search.ts';
 import { NatsNodes, startSuspended } from '../../support/nats-nodes.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
@@ -169,7 +170,7 @@ it('a secret is not stored, so only the calls after it are repeated', async () =
   expect(await ended).toMatchObject({ ok: true });
   expect(requests).toEqual(['/before', '/after', '/after']);
   const journals = readdirSync(dataDir).filter((name) => /\.(db|sqlite)/.test(name));
-  const stored = journals.map((name) => readFileSync(join(dataDir, name), 'latin1')).join();
+  const stored = journals.map((name) => readUnpacked(join(dataDir, name))).join();
   expect([stored.includes('/before'), stored.includes(SECRET)]).toEqual([true, false]);
 });
 

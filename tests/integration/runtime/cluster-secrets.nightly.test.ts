@@ -1,6 +1,6 @@
 /** Members and a guest, each with its own data directory, and a service that records the secrets it receives. */
 import { once } from 'node:events';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import { valueIn } from '../../../contracts/index.ts';
 import { startNode } from '../../../entry/start.ts';
 import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { readUnpacked } from '../../support/marker-search.ts';
 import { NatsNodes, startSuspended } from '../../support/nats-nodes.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
@@ -230,7 +231,7 @@ withNats.describe("the cluster's secrets", { timeout: 120_000 }, () => {
     for (const { stdout } of printed) expect(stdout).toContain('mail');
     const files = readdirSync(cluster.dataDir('c'), { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
-      .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'latin1'));
+      .map(({ parentPath, name }) => readUnpacked(join(parentPath, name)).toString('latin1'));
     const report = await set(nodes.c, 'mail', secret('canary-mail-2'));
     expect(JSON.stringify([refused, printed, files, report])).not.toContain('canary');
   });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
+import { readUnpacked } from '../../support/marker-search.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { finished, root, skein, startSkein } from '../../support/skein-command.ts';
 import { NIGHTLY } from '../../support/tiers.ts';
@@ -158,7 +159,7 @@ describe.each(KINDS)('%s', (kind) => {
   it('gives an SDK a secret as its key, which neither the code nor the history gets', async () => {
     expect(valueIn(await run(kind, 'sdk', `/key-${kind}`))).toBe('Bearer [secret]');
     expect(service.at(`/key-${kind}`)[0].headers.authorization).toBe(`Bearer ${KEY}`);
-    const stored = fs.globSync(`${dataDir}/**/*.db*`).map((file) => fs.readFileSync(file));
+    const stored = fs.globSync(`${dataDir}/**/*.db*`).map(readUnpacked);
     expect(stored.some((bytes) => bytes.includes('{{secret.openai}}'))).toBe(true);
     expect(stored.some((bytes) => bytes.includes(KEY))).toBe(false);
   });
