@@ -21,9 +21,9 @@ import type { Realm } from './isolate/realm.ts';
 import { RealmPool } from './isolate/realm-pool.ts';
 import { wellFormed } from './isolate/well-formed.ts';
 import { WorkflowInstances } from './isolate/workflow-instances.ts';
-import { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
+import { encodeFrame, encodeFrameParts, FrameReader } from './protocol/frame-codec.ts';
 import type { Ending, NodeFrame, RunFrame } from './protocol/frames.ts';
-import { parseSplitJson } from './protocol/long-texts.ts';
+import { framePartsOf, parseSplitJson } from './protocol/long-texts.ts';
 import { openNodePipe } from './protocol/node-pipe.ts';
 
 const MIB = 1024 * 1024;
@@ -106,9 +106,10 @@ const BUFFER_MS = 1;
 const flush = (): void => {
   if (held.length > 0) write(Buffer.concat(held.splice(0)));
 };
-const send = (json: string): void => {
-  if (held.length === 0) return write(encodeFrame(json));
-  held.push(encodeFrame(json));
+const send = (json: string, texts: readonly string[] = []): void => {
+  const frame = encodeFrameParts(framePartsOf({ json, texts }));
+  if (held.length === 0) return write(frame);
+  held.push(frame);
   flush();
 };
 const sendSoon = (json: string): void => {
@@ -144,7 +145,7 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
   const { run, resources } = frame;
   if (frame.entry === 'workflow') {
     const end = await workflows.run(frame);
-    if (run > 0) send(doneJson(run, end, end.isBroken) + end.texts);
+    if (run > 0) send(doneJson(run, end, end.isBroken), end.texts);
     else if (end.limitTouched) die();
     return;
   }

@@ -22,9 +22,9 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import type { HaltCheck } from '../kill-switch/active-orders.ts';
-import { encodeFrame, FrameReader } from '../protocol/frame-codec.ts';
+import { encodeFrameParts, FrameReader } from '../protocol/frame-codec.ts';
 import { type NodeFrame, parseHostFrame, type ReadyFrame } from '../protocol/frames.ts';
-import { splitJson } from '../protocol/long-texts.ts';
+import { framePartsOf, splitJson } from '../protocol/long-texts.ts';
 import type { CallUnderWay, HostJob, HostSlot } from '../run/host-job.ts';
 import { HostedRun } from '../run/hosted-run.ts';
 import { refuseInput } from '../run/refuse-input.ts';
@@ -309,7 +309,8 @@ export class HostProcess {
   #send(frame: NodeFrame, sent?: () => void): void {
     if (this.#exit) return;
     const split = frame.kind === 'run' && frame.entry === 'workflow' && splitJson(frame);
-    this.#handle.write(encodeFrame(split ? split.json + split.texts : JSON.stringify(frame)), sent);
+    const parts = split ? framePartsOf(split) : [JSON.stringify(frame)];
+    this.#handle.write(encodeFrameParts(parts), sent);
   }
 
   #read(bytes: Uint8Array): void {

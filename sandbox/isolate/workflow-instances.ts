@@ -35,7 +35,7 @@ interface Program {
 export interface BatchEnd extends RunEnd {
   readonly ending: Ending;
   /** The long strings of `outputJson`. */
-  readonly texts: string;
+  readonly texts: readonly string[];
   /** An activation has exceeded a limit and may still be running, so the process must be killed. */
   readonly isBroken: boolean;
 }
@@ -67,7 +67,7 @@ export class WorkflowInstances {
       const cpuMs = processCpuMs() - startMs;
       // The statistics of an isolate cannot be read while its code runs.
       const heapBytes = limitTouched ? Math.max(0, residentBytes() - freshBytes) : 0;
-      const { json: outputJson, texts = '' } = output ?? {};
+      const { json: outputJson, texts = [] } = output ?? {};
       return { ending, outputJson, texts, cpuMs, heapBytes, limitTouched, isBroken };
     };
     if ('kind' in program) return endWith(program);

@@ -8,11 +8,14 @@ const HEADER_BYTES = 4;
 const EMPTY = Buffer.alloc(0);
 
 /** Encodes a JSON string as a length-prefixed frame. */
-export function encodeFrame(json: string): Uint8Array {
-  const bytes = Buffer.byteLength(json);
+export const encodeFrame = (json: string): Uint8Array => encodeFrameParts([json]);
+
+/** Encodes a frame whose body is these strings, one after the other. */
+export function encodeFrameParts(parts: readonly string[]): Uint8Array {
+  const bytes = parts.reduce((sum, part) => sum + Buffer.byteLength(part), 0);
   const frame = Buffer.allocUnsafe(HEADER_BYTES + bytes);
-  frame.writeUInt32BE(bytes, 0);
-  frame.write(json, HEADER_BYTES);
+  let at = frame.writeUInt32BE(bytes, 0);
+  for (const part of parts) at += frame.write(part, at);
   return frame;
 }
 

@@ -8,29 +8,32 @@
 const LENGTH_MIN = 1_024;
 export const TEXTS_START = '\0';
 
-/** The JSON of a value without its long strings, and what follows the JSON of its frame. */
+/** The JSON of a value without its long strings, and those strings. They are not joined, which would copy them. */
 export interface SplitJson {
   readonly json: string;
-  /** Empty if there are no long strings. */
-  readonly texts: string;
+  readonly texts: readonly string[];
 }
 
 /** The value must have no key `$text`. */
 export function splitJson(value: unknown): SplitJson {
-  let texts = '';
+  const texts: string[] = [];
   const json = JSON.stringify(value, (_key, member: unknown) => {
     if (typeof member !== 'string' || !travelsAsItIs(member)) return member;
-    texts += member;
+    texts.push(member);
     return { $text: member.length };
   });
-  return { json, texts: texts && TEXTS_START + texts };
+  return { json, texts };
 }
 
 /** UTF-8 cannot express a lone surrogate. */
 const travelsAsItIs = (text: string): boolean => text.length >= LENGTH_MIN && text.isWellFormed();
 
-export const splitBytesOf = ({ json, texts }: SplitJson): number =>
-  Buffer.byteLength(json) + Buffer.byteLength(texts);
+/** Returns the strings that make up the body of a frame, in order. */
+export const framePartsOf = ({ json, texts }: SplitJson): readonly string[] =>
+  texts.length === 0 ? [json] : [json, TEXTS_START, ...texts];
+
+export const splitBytesOf = (split: SplitJson): number =>
+  framePartsOf(split).reduce((sum, part) => sum + Buffer.byteLength(part), 0);
 
 /** Returns the size of a string in a frame, without its placeholder. */
 export const textBytesOf = (text: string): number =>

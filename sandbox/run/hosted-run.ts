@@ -40,7 +40,7 @@ import {
   type LogFrame,
   type RestartFrame,
 } from '../protocol/frames.ts';
-import { splitJson } from '../protocol/long-texts.ts';
+import { splitBytesOf, splitJson } from '../protocol/long-texts.ts';
 import { CallHold } from './call-hold.ts';
 import { callsWithin } from './call-rate.ts';
 import { Checkpoints } from './checkpoints.ts';
@@ -653,12 +653,13 @@ export class HostedRun implements HostJob {
     if (ending.kind === 'limit') this.#slot?.endHost({ kind: ending.limit });
   }
 
-  /** Returns the text by which an output is measured and hashed. */
-  #textOf(output: Json): string {
-    if (this.request.entry?.kind !== 'workflow')
-      return this.#batch ? JSON.stringify(output) : canonicalJson(output);
-    const { json, texts } = splitJson(output);
-    return json + texts;
+  /** Returns the size of an output. A batch of turns or activations is neither verified nor replayed, so it has no hash. */
+  #measure(output: Json): { readonly outputBytes: number; readonly outputHash?: string } {
+    if (this.request.entry?.kind === 'workflow')
+      return { outputBytes: splitBytesOf(splitJson(output)) };
+    if (this.#batch) return { outputBytes: jsonBytes(output) };
+    const json = canonicalJson(output);
+    return { outputBytes: Buffer.byteLength(json), outputHash: hash('sha256', json) };
   }
 
   #finish(
@@ -677,18 +678,15 @@ export class HostedRun implements HostJob {
     if (this.#calls > 0) this.#hostCalls.abort();
     const { seed, startWallMs } = initialStateOf(this.request);
     const held = this.#hold?.ending && this.#hold.held;
-    // A batch of turns or activations is neither verified nor replayed.
-    const isHashed = !this.#batch && this.request.entry?.kind !== 'workflow';
-    const json = result.ok ? this.#textOf(result.value) : '';
+    const { outputBytes, ...hashed } = result.ok ? this.#measure(result.value) : { outputBytes: 0 };
     const tape = this.#recorder.tape(seed, Math.floor(startWallMs), held);
-    const outputBytes = Buffer.byteLength(json);
     const isTooLong =
       this.#argumentBytes + this.#hostCalls.answerBytes + this.#live.partBytes + outputBytes >
       REPORT_BYTES;
     const hitLimit = !result.ok && LIMIT_CODES.has(result.error.code);
     this.#settle({
       result,
-      ...(result.ok && isHashed && { outputHash: hash('sha256', json) }),
+      ...hashed,
       limitTouched: host.limitTouched || hitLimit || isTooLong,
       ...(host.exit ? { exit: host.exit } : {}),
       tape: withKeyOrder(this.request, isTooLong ? { ...tape, effects: [] } : tape),

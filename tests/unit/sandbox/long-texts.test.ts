@@ -1,7 +1,14 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { encodeFrameParts } from '../../../sandbox/protocol/frame-codec.ts';
 import { parseHostFrame } from '../../../sandbox/protocol/frames.ts';
-import { parseSplitJson, splitJson, textBytesOf } from '../../../sandbox/protocol/long-texts.ts';
+import {
+  framePartsOf,
+  parseSplitJson,
+  splitBytesOf,
+  splitJson,
+  textBytesOf,
+} from '../../../sandbox/protocol/long-texts.ts';
 
 it('a frame keeps every string through UTF-8, and long ones are not escaped', async () => {
   const unit = fc.constantFrom('"', '\\', '\0', '\n', 'a', 'é', '😀', '\ud83d', '{"$text":1024}');
@@ -10,8 +17,9 @@ it('a frame keeps every string through UTF-8, and long ones are not escaped', as
     .map(([a, n]) => a.repeat(n));
   await fc.assert(
     fc.property(fc.array(fc.record({ inputs: fc.array(text, { maxLength: 3 }) })), (value) => {
-      const { json, texts } = splitJson(value);
-      expect(parseSplitJson(Buffer.from(json + texts).toString())).toEqual(value);
+      const body = Buffer.from(encodeFrameParts(framePartsOf(splitJson(value)))).subarray(4);
+      expect(splitBytesOf(splitJson(value))).toBe(body.length);
+      expect(parseSplitJson(body.toString())).toEqual(value);
     }),
   );
   expect([textBytesOf('"'.repeat(10)), textBytesOf('"'.repeat(2_000))]).toEqual([22, 2_000]);
