@@ -222,6 +222,17 @@ test('interleaved runs have the clock, random numbers, microtask order and promi
   expect(shared[0][0].items).not.toEqual(shared[1][0].items);
 });
 
+test('the memory of a released run is freed, also what it has put into globals', async () => {
+  // Together these runs would need twice the memory of the isolate.
+  const code =
+    'globalThis[Symbol.for("store")] = variables.list = new Array(2 ** 20).fill(0.5); return 1';
+  for (let count = 0; count < 32; count++) {
+    const { deliver, release } = await start();
+    expect((await deliver(signal('code', code))).items).toEqual([{ value: 1 }]);
+    release();
+  }
+});
+
 test('a bundle that was built without the option is refused', async () => {
   const plain = source.replace('skein:runtime{', '');
   await expect((await hostFor(world, plain))()).rejects.toThrow('not built with reuseContext');

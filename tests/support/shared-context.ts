@@ -27,6 +27,7 @@ export async function sharingBundle(text: string, packages: readonly string[] = 
 export async function hostFor(world: SandboxHarness, source: string, reusesContext = true) {
   const base = runRequest(source, { resources: { cpuMs: 10_000, memoryMiB: 128 } });
   const host = await world.lease(undefined, base.resources);
+  const released: string[] = [];
   let instances = 0;
   return async function start({ input = null, seed = 1, startMs = 1_000 } = {}) {
     const instance = String(++instances);
@@ -42,7 +43,11 @@ export async function hostFor(world: SandboxHarness, source: string, reusesConte
           emitsFrom: 0,
         },
       ];
-      const batch = { activations, released: [], ...(reusesContext && { reusesContext }) };
+      const batch = {
+        activations,
+        released: released.splice(0),
+        ...(reusesContext && { reusesContext }),
+      };
       const { result } = await host.run({ ...base, entry: { kind: 'workflow' }, input: batch });
       const [{ commands, items = [], logs, status }] = valueIn(result);
       return {
@@ -59,6 +64,6 @@ export async function hostFor(world: SandboxHarness, source: string, reusesConte
       input,
       runtime: 3,
     });
-    return { first, deliver };
+    return { first, deliver, release: () => released.push(instance) };
   };
 }

@@ -69,7 +69,8 @@ export class Task {
 
   /** Returns the task of a promise, unless the runtime itself is subscribing to it. */
   static of(value: unknown): Task | undefined {
-    return graph().quietDepth > 0 ? undefined : graph().tasks.get(value as object);
+    const { quietDepth, tasks } = graph();
+    return quietDepth > 0 ? undefined : tasks.get(value as object);
   }
 
   get hasSubscriber(): boolean {
@@ -105,9 +106,10 @@ export class Task {
 
   /** Makes this the task of a promise. */
   returns<Result extends Promise<unknown>>(promise: Result): Result {
-    graph().tasks.set(promise, this);
-    graph().unwatched.set(this, promise);
-    if (graph().isWatchingAll) watchFailures();
+    const { tasks, unwatched, isWatchingAll } = graph();
+    tasks.set(promise, this);
+    unwatched.set(this, promise);
+    if (isWatchingAll) watchFailures();
     return promise;
   }
 
@@ -170,10 +172,11 @@ export function noteSubscription(promise: unknown): void {
 
 /** Passes on a value that the code ignores. */
 export function drop<Value>(value: Value): Value {
+  const { tasks, subscribed } = graph();
   // The results of `new Promise` and `Promise.reject` have no task yet.
-  if (value instanceof NativePromise && !graph().tasks.has(value) && !graph().subscribed.has(value))
+  if (value instanceof NativePromise && !tasks.has(value) && !subscribed.has(value))
     void new Task().returns(value);
-  const task = graph().tasks.get(value as object);
+  const task = tasks.get(value as object);
   if (task) task.isDropped = true;
   return value;
 }
@@ -188,11 +191,12 @@ export const isQuiet = (): boolean => graph().quietDepth > 0;
 
 /** Subscriptions that `act` makes are not recorded. */
 export function quietly<T>(act: () => T): T {
-  graph().quietDepth++;
+  const own = graph();
+  own.quietDepth++;
   try {
     return act();
   } finally {
-    graph().quietDepth--;
+    own.quietDepth--;
   }
 }
 
@@ -214,8 +218,9 @@ export function observeFailures(listener: FailureListener): void {
  * from its start would cost its async stack trace, which V8 builds only along single reactions.
  */
 export function watchFailures({ isFinal = false } = {}): void {
-  graph().isWatchingAll ||= isFinal;
-  for (const [task, promise] of graph().unwatched)
-    void peek(promise, undefined, (reason) => graph().onFailure?.(task, reason));
-  graph().unwatched.clear();
+  const own = graph();
+  own.isWatchingAll ||= isFinal;
+  for (const [task, promise] of own.unwatched)
+    void peek(promise, undefined, (reason) => own.onFailure?.(task, reason));
+  own.unwatched.clear();
 }

@@ -50,16 +50,29 @@ test('a run that patches a built-in fails with its line and the name of the opti
   expect(stdout + stderr).toContain('first.ts:4');
 });
 
-test('the option gives another version of the same files, and open runs keep their own', async () => {
+test('the option gives another version of the same files, and a run keeps the behaviour that it recorded', async () => {
   const code = { name: 'files', files: filesOf('third') };
   const plain = await app.deploy(code);
-  const before = await app.start('third', 'wait');
+  const startWaiting = () => app.start('third', 'wait');
+  const upgrade = async ({ id }) =>
+    JSON.parse((await skeinInProcess(['runs', 'upgrade', id, '--json'], dataDir)).stdout);
+  const before = await startWaiting();
   const sharing = await app.deploy(code, { reuseContext: true });
   expect(sharing.version).not.toBe(plain.version);
-  const after = await app.start('third', 'wait');
+  expect(await upgrade(before)).toMatchObject({ isChanged: true });
+  const [kept, moved] = [await startWaiting(), await startWaiting()];
   await app.deployments.rollBack('files', plain.version);
-  for (const run of [before, after]) await run.signal('go');
-  expect([await before.result(), await after.result()]).toEqual([FRESH, SHARED]);
+  expect(await upgrade(moved)).toMatchObject({ isChanged: true });
+  const runs = [before, kept, moved];
+  for (const run of runs) await run.signal('go');
+  expect(await Promise.all(runs.map((run) => run.result()))).toEqual([FRESH, SHARED, FRESH]);
+});
+
+test('the recording of a run replays in a frozen context', FULL, async () => {
+  const run = await app.start('first', null);
+  await run.result();
+  // The output says whether the context was frozen, so a replay in a fresh one would differ.
+  expect(await skeinInProcess(['replay', run.id], dataDir)).toMatchObject({ code: 0 });
 });
 
 test(
@@ -83,7 +96,7 @@ test(
   },
 );
 
-test('a deployment without workflows refuses the option', async () => {
+test('a deployment without workflows refuses the option', FULL, async () => {
   const cart = `${ACTOR}export const cart = defineDurableActor({ kind: 'cart', methods: { add: () => 1 } });`;
   const deployed = app.deploy(
     { name: 'actors', files: { 'cart.ts': cart } },
