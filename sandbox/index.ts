@@ -40,12 +40,12 @@ export { fileText } from './files/serve-file.ts';
 export { type WorkspaceOwner, Workspaces } from './files/workspaces.ts';
 export { type ActorTurnHandler, compileActorTurn } from './guest/actor-turn.ts';
 export { GUEST_ENCODE } from './guest/encode.ts';
-export { RUNTIME_GLOBAL, SHARED_PRELUDE } from './guest/shared-prelude.ts';
 export type { HostAtWork, LeasedHost as HostProcess } from './hosts/host-process.ts';
 export { endingOfSettlement, guestConfig } from './isolate/guest-messages.ts';
 export { SKILL_FILE, scriptOf } from './isolate/module-as-script.ts';
 export {
   RUNTIME_FILE,
+  RUNTIME_GLOBAL,
   RUNTIME_RESULT,
   runtimeFunction,
   runtimeIn,

@@ -9,6 +9,7 @@
  * There is one exception: isolated-vm reads an unhandled rejection after that, and its getters can queue more
  * microtasks. The empty operation `leave` therefore follows the entries of each run, and executes those.
  */
+import { RUNTIME_GLOBAL } from '../isolate/shared-runtime.ts';
 import { GUEST_BUFFERS } from './buffers.ts';
 import { REALM_DIAGNOSTICS } from './diagnostics.ts';
 import { GUEST_ENCODE } from './encode.ts';
@@ -16,9 +17,6 @@ import { GUEST_FREEZE } from './frozen-built-ins.ts';
 import { GUEST_GLOBALS } from './globals.ts';
 import { GUEST_RUN_GLOBALS } from './run-globals.ts';
 import { guestWorkflow } from './workflow-prelude.ts';
-
-/** The global in which a bundle finds `skein/workflow` if its context has evaluated the runtime. */
-export const RUNTIME_GLOBAL = '__skein_runtime';
 
 const GUEST_RUNS = `
 const entryOf = ($0, diagnostics) => {${guestWorkflow('')}};

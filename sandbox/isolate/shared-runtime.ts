@@ -3,6 +3,9 @@
 /** The comments around its statements, which are on one line. */
 const [START, END] = ['/*skein:runtime{*/', '/*}skein:runtime*/'];
 
+/** The global in which a bundle finds `skein/workflow` if its context has evaluated the runtime. */
+export const RUNTIME_GLOBAL = '__skein_runtime';
+
 /** The variable in which the statements leave what the shared prelude needs. */
 export const RUNTIME_RESULT = '__skein_shared';
 

@@ -56,6 +56,8 @@ const EXECUTES_TEXT: readonly Rule[] = [
     allowed: {
       'entry/test-kit/workflows/vm-sandbox.ts':
         'an author’s own workflow in the author’s own test; no node loads it',
+      'entry/test-kit/workflows/vm-guests.ts':
+        'evaluates the preludes for vm-sandbox.ts; no node loads it',
       'entry/test-kit/scenarios/simulation/loaded-code.ts':
         'compiles the code of an author’s own scenario for a simulation; no real node loads it',
       'entry/test-kit/scenarios/simulation/vm-host.ts':
@@ -254,6 +256,8 @@ const STAGES: readonly Rule[] = [
       'skills/deployments/source-definitions.ts': 'reads the paths of imports from a syntax tree',
       'runtime/usage/usage-ledger.ts': 'reads the name of a meter, not a skill',
       'skills/deployments/read-upload.ts': 'measures and stores the bundles of an upload',
+      'entry/test-kit/workflows/vm-sandbox.ts':
+        'finds the shared runtime of a bundle in the author’s own test',
       'actors/workflow/warm-up.ts': 'compares it with the built-in code runner',
       'actors/workflow/workflow-lanes.ts': 'measures its length',
       'actors/workflow/deployment-group.ts': 'measures and compares the modules of a deployment',
@@ -337,9 +341,9 @@ it('no node loads the command that bypasses the policy check', () => {
 });
 
 it('no node loads the test kit’s substitute for the sandbox', () => {
-  expect(loadedBy('entry/index.ts', 'cli/main.ts')).not.toContain(
-    'entry/test-kit/workflows/vm-sandbox.ts',
-  );
+  const loaded = loadedBy('entry/index.ts', 'cli/main.ts');
+  expect(loaded).not.toContain('entry/test-kit/workflows/vm-sandbox.ts');
+  expect(loaded).not.toContain('entry/test-kit/workflows/vm-guests.ts');
 });
 
 it.each([
@@ -373,7 +377,7 @@ describe('the module that compiles a skill', () => {
     ]);
     expect(importers.map(([file]) => file)).toEqual([
       'sandbox/isolate/realm.ts',
-      'sandbox/isolate/workflow-instances.ts',
+      'sandbox/isolate/workflow-contexts.ts',
     ]);
   });
 
@@ -392,7 +396,7 @@ describe('the module that compiles a skill', () => {
     expect(node).toContain('sandbox/hosts/host-process.ts');
     expect(
       [...node].filter((file) =>
-        /sandbox\/(addon|isolate\/(realm|guest-run|workflow-instances)|guest\/globals|host-main)/.test(
+        /sandbox\/(addon|isolate\/(realm|guest-run|workflow-(instances|contexts))|guest\/globals|host-main)/.test(
           file,
         ),
       ),

@@ -1,7 +1,8 @@
 /** Evaluates the sandbox's preludes in `node:vm` contexts: that of one run, or the one that runs share. */
 import { type Context, Script } from 'node:vm';
+import { SHARED_PRELUDE } from '../../../sandbox/guest/shared-prelude.ts';
 import { WORKFLOW_PRELUDE } from '../../../sandbox/guest/workflow-prelude.ts';
-import { RUNTIME_FILE, runtimeFunction, SHARED_PRELUDE } from '../../../sandbox/index.ts';
+import { RUNTIME_FILE, runtimeFunction } from '../../../sandbox/index.ts';
 
 type Post = (kind: string, text: string) => void;
 

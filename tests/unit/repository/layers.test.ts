@@ -131,6 +131,7 @@ const DIRECT_IMPORTS = new Set([
   'sandbox/diagnostics.ts > contracts/text/credentials.ts',
   // No node loads guest source text, so the layer's index leaves it out.
   'entry/test-kit/scenarios/simulation/vm-host.ts > sandbox/guest/prelude.ts',
+  'entry/test-kit/workflows/vm-guests.ts > sandbox/guest/shared-prelude.ts',
   'entry/test-kit/workflows/vm-guests.ts > sandbox/guest/workflow-prelude.ts',
   'entry/test-kit/workflows/vm-sandbox.ts > sandbox/guest/workflow-prelude.ts',
   // These parts of the test kit are not public.
