@@ -65,11 +65,15 @@ export class LossMonitor {
   #nats: Nats | undefined;
   #wake = Promise.withResolvers<void>();
   readonly #running: Promise<void>;
+  /** The latest read or write of the file of marks. */
+  #onDisk: Promise<void>;
   #isClosed = false;
+  #closing: Promise<void> | undefined;
 
   constructor(parts: LossMonitorParts) {
     this.#parts = parts;
     this.#streams = streamNamesOf(parts.cluster);
+    this.#onDisk = this.#load();
     this.#running = this.#run();
   }
 
@@ -105,33 +109,46 @@ export class LossMonitor {
     return promise.finally(this.onChecked(() => this.loss === undefined && resolve()));
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
     this.#isClosed = true;
     this.#wake.resolve();
     // A frozen server must not delay the node's shutdown.
     await within(this.#parts.timers, CLOSE_MS, this.#running);
+    // The data directory must not change once the node has stopped, so its last write is awaited here.
+    await this.#onDisk;
+    await this.#save(true);
     await this.#nats?.close();
   }
 
   async #run(): Promise<void> {
-    const { file, timers, log } = this.#parts;
-    try {
-      this.#marks = (await file?.read()) ?? NO_MARKS;
-    } catch (thrown) {
-      log.warn('stream marks are unreadable and were reset', { reason: reasonOf(thrown) });
-    }
+    const { timers } = this.#parts;
+    await this.#onDisk;
     let saved = this.#marks;
     while (!this.#isClosed) {
       this.#wake = Promise.withResolvers();
       const nats = await this.#connected();
       if (nats) await this.#check(await managerOf(nats));
-      if (this.#marks !== saved) await this.#save(false);
+      if (this.#marks !== saved && !this.#isClosed) this.#onDisk = this.#save(false);
+      await this.#onDisk;
       saved = this.#marks;
       const isSettled = this.#streams.every((stream) => this.isIntact(stream));
       await within(timers, isSettled ? CHECK_MS : RETRY_MS, this.#wake.promise);
     }
-    await this.#save(true);
     await this.#nats?.close();
+  }
+
+  async #load(): Promise<void> {
+    const { file, log } = this.#parts;
+    try {
+      this.#marks = (await file?.read()) ?? NO_MARKS;
+    } catch (thrown) {
+      log.warn('stream marks are unreadable and were reset', { reason: reasonOf(thrown) });
+    }
   }
 
   async #connected(): Promise<Nats | undefined> {
