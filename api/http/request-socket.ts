@@ -81,6 +81,8 @@ class RequestSocket {
   readonly #peer: Peer;
   readonly #open = new Map<number, SocketRequest>();
   readonly #lines: string[] = [];
+  /** The functions to call when those lines have been written. */
+  readonly #onWritten: (() => void)[] = [];
   #listed = { text: '', atMs: 0 };
   #timer: TimerHandle | undefined;
 
@@ -120,7 +122,7 @@ class RequestSocket {
       headers: { ...headers, authorization, 'sec-websocket-protocol': offers },
       body: at < 0 ? undefined : line.slice(at + 1),
       wantsOutput,
-      send: (message) => this.#send(message),
+      send: (message, onWritten) => this.#send(message, onWritten),
     });
     this.#open.set(id, request);
     request.once('close', () => this.#open.delete(id));
@@ -131,15 +133,19 @@ class RequestSocket {
     this.#peer.client.close(POLICY_VIOLATION, reason);
   }
 
-  #send(message: SocketMessage): void {
+  #send(message: SocketMessage, onWritten?: () => void): void {
     if (this.#lines.push(JSON.stringify(message)) === 1)
       this.#parts.ports.timers.immediate(() => this.#flush());
+    if (onWritten) this.#onWritten.push(onWritten);
   }
 
   /** A client that does not read its answers cannot send further requests. */
   #flush(): void {
     const { client, socket } = this.#peer;
-    client.send(this.#lines.splice(0).join('\n'));
+    const waiting = this.#onWritten.splice(0);
+    client.send(this.#lines.splice(0).join('\n'), () => {
+      for (const onWritten of waiting) onWritten();
+    });
     if (socket.writableNeedDrain) client.pause();
   }
 

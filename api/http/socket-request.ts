@@ -15,7 +15,8 @@ export interface SocketRequestParts {
   /** The JSON of a POST. */
   readonly body: string | undefined;
   readonly wantsOutput: boolean;
-  readonly send: (message: SocketMessage) => void;
+  /** `onWritten` is called when the message has left this process, or the socket has closed. */
+  readonly send: (message: SocketMessage, onWritten: () => void) => void;
 }
 
 /** Answers a request. It never rejects. */
@@ -32,12 +33,16 @@ export class SocketRequest extends EventEmitter {
   readonly headers: IncomingHttpHeaders;
   readonly body: string | undefined;
   readonly wantsOutput: boolean;
-  /** Emits `close` when the request has its response, although its output may still follow. */
+  /**
+   * Emits `close` when the response has been written, although an output may still follow. Until then the request
+   * counts against its tenant's limits, and a closing gateway waits for it.
+   */
   readonly response = new EventEmitter();
   readonly #id: number;
   readonly #send: SocketRequestParts['send'];
   readonly #closed = new AbortController();
   #output: Promise<Json | undefined> | undefined;
+  #hasResponded = false;
 
   constructor({ id, url, headers, body, wantsOutput, send }: SocketRequestParts) {
     super();
@@ -61,8 +66,7 @@ export class SocketRequest extends EventEmitter {
   async respond(body: unknown): Promise<void> {
     const id = this.#id;
     if (!this.#output || this.signal.aborted) return this.#end({ id, body });
-    this.#send({ id, body, isOpen: true });
-    this.response.emit('close');
+    this.#write({ id, body, isOpen: true });
     const wrapped = this.#output.then((output) => ({ output }));
     const ended = await within(realPorts.timers, OUTPUT_LIMIT_MS, wrapped);
     this.#end(ended === 'late' ? { id } : { id, ...ended });
@@ -78,12 +82,17 @@ export class SocketRequest extends EventEmitter {
   close(): void {
     if (this.signal.aborted) return;
     this.#closed.abort(DISCONNECTED);
-    this.response.emit('close');
+    if (!this.#hasResponded) this.response.emit('close');
     this.emit('close');
   }
 
   #end(message: SocketMessage): void {
-    if (!this.signal.aborted) this.#send(message);
+    if (!this.signal.aborted) this.#write(message);
     this.close();
+  }
+
+  #write(message: SocketMessage): void {
+    this.#send(message, () => this.response.emit('close'));
+    this.#hasResponded = true;
   }
 }

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket as Client } from 'ws';
+import { GatewayTenants } from '../../../api/http/gateway-tenants.ts';
 import { SocketRoutes } from '../../../api/http/socket-routes.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { connect } from '../../../entry/app.ts';
@@ -44,9 +45,9 @@ beforeAll(async () => {
 });
 afterAll(() => stack.disposeAsync());
 
-async function open(key) {
+async function open(key, { url } = gateway) {
   const headers = { authorization: `Bearer ${key}` };
-  const socket = new Client(`${gateway.url}/v1/requests`, { headers });
+  const socket = new Client(`${url}/v1/requests`, { headers });
   onTestFinished(() => socket.terminate());
   const received = [];
   socket.on('message', (frame) =>
@@ -65,7 +66,7 @@ async function open(key) {
     await until('the request has its answer', () => received.some((each) => each.id === id));
     return received.find((each) => each.id === id);
   };
-  return { socket, ask };
+  return { socket, ask, received };
 }
 
 describe('an application', () => {
@@ -198,6 +199,37 @@ describe('a request', () => {
     socket.send(frame);
     expect((await once(socket, 'close'))[0]).toBe(1008);
   });
+});
+
+it('answers a start that is in flight when the gateway closes', async () => {
+  const own = await gatewayFor(data.path);
+  const { socket, received } = await open(APP_KEY, own);
+  const execute = node.execute.bind(node);
+  let closed: Promise<void> | undefined;
+  using _ = vi.spyOn(node, 'execute').mockImplementation((...args) => {
+    closed = own.close();
+    return execute(...args);
+  });
+  const head = { id: 1, path: '/v1/runs', headers: { prefer: 'return=minimal' } };
+  socket.send(`${JSON.stringify(head)}\u001e${HELLO}`);
+  await once(socket, 'close');
+  await closed;
+  expect(received).toContainEqual({ id: 1, body: { id: expect.any(String) } });
+});
+
+it('refuses the requests of a revoked key, and closes its socket', async () => {
+  const { socket, received } = await open('other');
+  const { callerOf } = GatewayTenants.prototype;
+  using _ = vi.spyOn(GatewayTenants.prototype, 'callerOf').mockImplementation(function (key) {
+    return key === 'other' ? undefined : callerOf.call(this, key);
+  });
+  const closed = once(socket, 'close');
+  // The periodic check may close the socket before the request arrives.
+  socket.send(`{"id":1,"path":"/v1/runs"}\u001e${HELLO}`);
+  await closed;
+  expect(received.filter(({ id, problem }) => id && problem?.code !== 'API_KEY_REFUSED')).toEqual(
+    [],
+  );
 });
 
 it('does not delay a drain by a wait for an output', async () => {
