@@ -163,7 +163,8 @@ export class Replica {
     }
     for (const [id, { call }] of this.#results) {
       call.rewind();
-      this.#sendResult(id, call);
+      if (this.#recent.has(id)) this.#sendResult(id, call);
+      else call.send();
     }
   }
 
@@ -173,7 +174,8 @@ export class Replica {
     this.#recent.set(
       id,
       this.#parts.timers.after(LAST_RESULTS_MS, () => {
-        this.#recent.delete(id);
+        // Each welcome restarts this timer, so an open link has been open throughout.
+        if (this.#link.isOpen) this.#recent.delete(id);
         this.#leaveIfIdle();
       }),
     );

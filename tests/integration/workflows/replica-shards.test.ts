@@ -1,5 +1,5 @@
 /** A replica that has a shard on each node, on the real engine and virtual time. Only `OWNER` has runs. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { executeTool } from '../../../api/app/tools/execute-tool.ts';
 import { ReplicaShards } from '../../../api/app/tools/replica-shards.ts';
 import { sleep, valueIn } from '../../../contracts/index.ts';
@@ -142,4 +142,36 @@ it('closes all its shards when their calls have finished', async () => {
     [],
     17,
   ]);
+});
+
+describe('after its connection has lost an acknowledgement', () => {
+  async function withLostAck() {
+    const app = await application();
+    expect(await app.complete(1, 1, 50)).toEqual(['done']);
+    app.lose(OWNER);
+    await app.time.advance(15_000);
+    expect(app.ofType('ack')).toEqual([]);
+    const secondsToClose = async () => {
+      const { monotonicMs } = app.time.clock;
+      const sinceMs = monotonicMs();
+      const closed = app.shards.close().then(() => Math.round((monotonicMs() - sinceMs) / 1_000));
+      await app.time.advance(30_000);
+      return closed;
+    };
+    return { ...app, secondsToClose };
+  }
+
+  it('closes when a node has had the result for 20 s', async () => {
+    const app = await withLostAck();
+    expect(await app.secondsToClose()).toBe(5);
+  });
+
+  it('does not wait for that result again after a later move', async () => {
+    const app = await withLostAck();
+    await app.time.advance(10_000);
+    app.unreachable.clear();
+    await app.time.advance(4_000);
+    expect(app.ofType('welcome').map(({ via }) => via)).toEqual([RELAY, OWNER, RELAY, OWNER]);
+    expect(await app.secondsToClose()).toBe(0);
+  });
 });
