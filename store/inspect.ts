@@ -9,9 +9,9 @@ import { damageOf } from './actors/actor-file.ts';
 import type { Damage } from './journal/chain-verifier.ts';
 import { readHeadFile } from './journal/head-file.ts';
 import { checkJournalFile } from './journal/journal-file.ts';
-import { isVersion1, PACKED_SCHEMA } from './journal/journal-schema.ts';
+import { isVersion1, rejectNewerJournal } from './journal/journal-schema.ts';
 import { checkKeyValueFile } from './kv/key-value-file.ts';
-import { openInPlace, rejectNewerSchema } from './sqlite/database-file.ts';
+import { openInPlace } from './sqlite/database-file.ts';
 import { indicatesCorruption, isBusy, openFailure } from './sqlite/errors.ts';
 import { readStateFile } from './state/state-file.ts';
 
@@ -93,7 +93,7 @@ export async function journalOrigin(
   const result = await inspect(file, async () => {
     try {
       using database = openInPlace(file);
-      rejectNewerSchema(database, PACKED_SCHEMA);
+      rejectNewerJournal(database);
       isOld = isVersion1(database) || isFirstRunWithoutTenant(database);
     } catch (thrown) {
       // The code that opens the journal reports its damage.

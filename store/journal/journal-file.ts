@@ -5,14 +5,13 @@ import {
   journalModeIn,
   openInPlace,
   openReadOnly,
-  rejectNewerSchema,
   structuralDefect,
 } from '../sqlite/database-file.ts';
 import { indicatesCorruption } from '../sqlite/errors.ts';
 import type { ChainHead } from './hash-chain.ts';
 import { headFileOf, readHeadFile } from './head-file.ts';
 import { checkIntegrity, type IntegrityResult } from './integrity-check.ts';
-import { PACKED_SCHEMA, schemaOf } from './journal-schema.ts';
+import { rejectNewerJournal, schemaOf } from './journal-schema.ts';
 import { openPersistedIndex } from './persisted-index.ts';
 import { RowReader } from './row-reader.ts';
 
@@ -37,7 +36,7 @@ export async function checkJournalFile(
   const headFile = readHeadFile(file);
   try {
     using database = inPlace ? openInPlace(file) : openReadOnly(file);
-    rejectNewerSchema(database, PACKED_SCHEMA);
+    rejectNewerJournal(database);
     // The whole scan uses one snapshot, which also prevents another process from becoming the
     // writer.
     database.exec('BEGIN');

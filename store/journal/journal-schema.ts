@@ -1,6 +1,6 @@
 /** The versions of the SQLite schema of a journal. */
 import type { DatabaseSync } from 'node:sqlite';
-import type { DatabaseSchema } from '../sqlite/database-file.ts';
+import { type DatabaseSchema, rejectNewerSchema } from '../sqlite/database-file.ts';
 import { INDEX_TABLES } from './persisted-index.ts';
 
 /**
@@ -52,6 +52,10 @@ export function schemaOf(database: DatabaseSync): DatabaseSchema {
   const others = [VERSION_1_SCHEMA, VERSION_2_SCHEMA, PACKED_SCHEMA];
   return others.find(({ version }) => version === found) ?? JOURNAL_SCHEMA;
 }
+
+/** @throws SkeinException with DATA_TOO_NEW */
+export const rejectNewerJournal = (database: DatabaseSync): void =>
+  rejectNewerSchema(database, PACKED_SCHEMA, JOURNAL_SCHEMA);
 
 export const hasPacks = (database: DatabaseSync): boolean => schemaOf(database) === PACKED_SCHEMA;
 

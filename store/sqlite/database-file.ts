@@ -180,9 +180,14 @@ function hasTables(database: DatabaseSync, { tables }: DatabaseSchema): boolean 
  * must not quarantine it as damaged.
  * @throws DATA_TOO_NEW as a `SkeinException`, or SQLite errors
  */
-export function rejectNewerSchema(database: DatabaseSync, schema: DatabaseSchema): void {
+export function rejectNewerSchema(
+  database: DatabaseSync,
+  schema: DatabaseSchema,
+  ...earlier: readonly DatabaseSchema[]
+): void {
   const version = Number(pragmaValue(database, 'user_version'));
-  if (version <= schema.version || hasTables(database, schema)) return;
+  if (version <= schema.version || [schema, ...earlier].some((known) => hasTables(database, known)))
+    return;
   const facts = { file: database.location() ?? 'it', format: version, known: schema.version };
   throw new SkeinException(skeinError('DATA_TOO_NEW', facts));
 }
