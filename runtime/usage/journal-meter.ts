@@ -8,6 +8,7 @@ import {
   positionAfter,
   type RecordedEvent,
   type SkeinError,
+  type TimerHandle,
   type Timers,
   valueIn,
 } from '../../contracts/index.ts';
@@ -26,7 +27,10 @@ type Cursor = { sequence: number; hash: string; position: number };
 const CURSOR = ['usage', 'cursor'] as const;
 const RUNS = 'run/';
 /** The events that are read between two turns of the event loop. */
-const PAGE = 200;
+const PAGE = 500;
+/** While a read finds this many events, the next one follows after this time instead of waiting for a batch. */
+const BUSY_EVENTS = 500;
+const BUSY_READ_MS = 1_000;
 const ENTRIES_MAX = 20_000;
 const TENANTS_MAX = 10_000;
 
@@ -35,7 +39,9 @@ export class JournalMeter {
   /** The tenants of recent runs, by stream. */
   readonly #tenants = new Map<string, string>();
   #cursor: Cursor | undefined;
-  #entries: MeterEntry[] = [];
+  readonly #entries: MeterEntry[] = [];
+  #reading: Promise<unknown> = Promise.resolve();
+  #timer: TimerHandle | undefined;
 
   constructor(parts: JournalMeterParts) {
     this.#parts = parts;
@@ -43,21 +49,38 @@ export class JournalMeter {
 
   /** Calls must not overlap with each other or with `confirm`. */
   async batch(): Promise<MeterBatch> {
-    const { node, values, timers } = this.#parts;
-    this.#cursor ??= await this.#storedCursor();
-    while (this.#entries.length < ENTRIES_MAX && (await this.#readPage(this.#cursor)))
-      await new Promise<void>((resolve) => void timers.immediate(resolve));
-    const cursor = this.#cursor;
+    const { node, values } = this.#parts;
+    const { cursor, count } = await this.#read();
     const confirm = async (): Promise<void> => {
-      valueIn(await values.put(...CURSOR, { ...cursor }));
-      this.#entries = [];
+      valueIn(await values.put(...CURSOR, cursor));
+      this.#entries.splice(0, count);
     };
-    return {
-      source: node,
-      entries: this.#entries,
-      hasMore: this.#entries.length >= ENTRIES_MAX,
-      confirm,
-    };
+    const entries = this.#entries.slice(0, count);
+    return { source: node, entries, hasMore: count >= ENTRIES_MAX, confirm };
+  }
+
+  /** Reads to the end of the journal, after any read in progress. Returns how far it got, and the entries up to there. */
+  #read(): Promise<{ readonly cursor: Cursor; readonly count: number }> {
+    const { timers } = this.#parts;
+    const read = this.#reading.then(async () => {
+      this.#cursor ??= await this.#storedCursor();
+      const { sequence } = this.#cursor;
+      while (this.#entries.length < ENTRIES_MAX && (await this.#readPage(this.#cursor)))
+        await new Promise<void>((resolve) => void timers.immediate(resolve));
+      if (this.#cursor.sequence - sequence >= BUSY_EVENTS) this.#readSoon();
+      return { cursor: { ...this.#cursor }, count: this.#entries.length };
+    });
+    // The next batch reports a failure that lasts.
+    this.#reading = read.catch(() => undefined);
+    return read;
+  }
+
+  /** The journal keeps its latest events in memory for a few seconds, and older ones must be decompressed and verified. */
+  #readSoon(): void {
+    this.#timer ??= this.#parts.timers.after(BUSY_READ_MS, () => {
+      this.#timer = undefined;
+      void this.#read();
+    });
   }
 
   /** A journal that has been replaced is read from its start. The ledger recognises old entries by their positions. */
