@@ -46,7 +46,7 @@ describe('the application', () => {
   });
 
   it.each([true, false])(
-    'freezes the context of its runs as reuseContext says: %s',
+    'freezes the context of its runs, and never that of the test, as reuseContext says: %s',
     async (reuseContext) => {
       const workflows = folderWith({
         'look.ts': `${WORKFLOW}export default workflow('look', async () => Object.isFrozen(Math));`,
@@ -62,6 +62,7 @@ describe('the application', () => {
       });
       await testScenario(declared, { faults: [], seeds: 1 }).finally(removeFolders);
       expect(new Set(seen)).toEqual(new Set([reuseContext]));
+      expect([Function.prototype, Object.prototype].map(Object.isFrozen)).toEqual([false, false]);
     },
   );
 

@@ -6,6 +6,9 @@ import { debugMapIn } from '../../../../skills/index.ts';
 import { newContext } from '../../workflows/vm-sandbox.ts';
 import { instrument, REACHED, type Site } from './coverage.ts';
 
+/** `reuseContext` freezes everything that the globals lead to, which must not include this process's built-in objects. */
+const WRAP = new Script('(call) => (...args) => call(...args)');
+
 type Module = Parameters<typeof scriptOf>[0];
 
 export class LoadedCode {
@@ -40,7 +43,8 @@ export class LoadedCode {
         return handler(thrown);
       };
     };
-    return Object.defineProperty(newContext(), REACHED, { value: report });
+    const context = newContext();
+    return Object.defineProperty(context, REACHED, { value: WRAP.runInContext(context)(report) });
   }
 
   #compile({ source, entry }: Module, origin: Origin | undefined): Script | undefined {
