@@ -1,11 +1,13 @@
 /** Opens the control socket and the HTTP API of a node that a program has started. */
 import { resolve } from 'node:path';
-import { type Result, success } from '../contracts/index.ts';
+import { type Result, type SocketChannel, success } from '../contracts/index.ts';
 import type { NodeEndpoints, NodeOptions, SkeinNode } from '../runtime/index.ts';
 import { linkTo } from './control/dispatch.ts';
+import { REPLICA_STREAM_PATH } from './control/protocol.ts';
 import { startControlServer } from './control/server.ts';
 import { tryControlSocket } from './control/socket.ts';
 import type { HttpExtension } from './http/extension.ts';
+import { takeOverReplicas } from './http/replica-handover.ts';
 
 /**
  * Opens the endpoints that the options ask for. If only the default asks for the control socket, a
@@ -46,6 +48,12 @@ export async function serveEmbedded(
     httpUrl: gateway.value.url,
     close: () => gateway.value.close().finally(control.value.close),
   });
+}
+
+/** Serves the replicas whose connections the node's gateway process hands over. */
+export function serveReplicasOf(node: SkeinNode, gateway: SocketChannel): void {
+  const { openStream } = linkTo(node);
+  takeOverReplicas(gateway, (grant) => openStream(REPLICA_STREAM_PATH, new URLSearchParams(grant)));
 }
 
 type HttpSettings = NonNullable<NodeOptions['http']>;

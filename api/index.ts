@@ -20,7 +20,7 @@ export { ALIVE_PATH, controlSocket, RELEASE_GRACE_MS } from './control/protocol.
 export { RemoteApi } from './control/remote-api.ts';
 export { startControlServer, startGroupServer, startSingleRunServer } from './control/server.ts';
 export { tryControlSocket } from './control/socket.ts';
-export { serveEmbedded, tryEndpoints } from './embedded.ts';
+export { serveEmbedded, serveReplicasOf, tryEndpoints } from './embedded.ts';
 export type {
   ExperimentCheckView,
   ExperimentSummaryView,

@@ -232,6 +232,7 @@ export type {
   ProcessorTimes,
   ProcessSpec,
   Random,
+  SocketChannel,
   StreamAddress,
   StreamListener,
   Streams,

@@ -81,6 +81,7 @@ export { responseText } from './response-text.ts';
 export { RingReader, RingWriter, ringMemory } from './ring.ts';
 export { runAttached } from './run-attached.ts';
 export { runProgram } from './run-program.ts';
+export { parentSocketChannel } from './socket-channel.ts';
 export { isProcessAlive } from './socket-folders.ts';
 export { realStreams, streamOver } from './streams.ts';
 export { type TaskPool, taskPool } from './task-pool.ts';

@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream';
 import type { ProcessExit, Processes, ProcessHandle } from '../contracts/index.ts';
 import { operatingSystem } from './os/current.ts';
 import { signalProcess } from './signal-process.ts';
+import { socketChannelTo } from './socket-channel.ts';
 import { isProcessAlive } from './socket-folders.ts';
 import { realTimers } from './timers.ts';
 
@@ -23,6 +24,7 @@ export const realProcesses: Processes = {
         'ignore',
         spec.sharesStderr ? 'inherit' : 'pipe',
         'pipe',
+        ...(spec.sharesSockets ? ['ipc' as const] : []),
       ],
       cwd: spec.cwd,
       detached: spec.isGroup === true,
@@ -100,6 +102,7 @@ export const realProcesses: Processes = {
       processorTimes: () => (pid === undefined || exit ? undefined : table.processorTimesOf(pid)),
       memoryBytes: () => (exit ? undefined : meter?.()),
       ...(table.setSessionNice && { yieldProcessor }),
+      ...(child.connected && { sockets: socketChannelTo(child) }),
       reload: () => void child.kill('SIGHUP'),
       kill,
     };

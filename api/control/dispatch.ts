@@ -73,19 +73,32 @@ export function linkTo(node: SkeinNode): DirectLink {
   };
 }
 
-/** As with a socket, the client still reads what the server wrote before it closed. */
+/**
+ * As with a socket, the client still reads what the server wrote before it closed, and the writes of one callback
+ * arrive as one chunk.
+ */
 function connectionInMemory(): readonly [Duplex, ByteStream] {
   const inbound = new PassThrough();
+  const outbound: Uint8Array[] = [];
   const client: Duplex = new Duplex({
     read: () => undefined,
-    write: (chunk, _encoding, done) =>
-      void (inbound.destroyed ? done() : inbound.write(chunk, () => done())),
+    writev: (chunks, done) => {
+      if (inbound.destroyed) done();
+      else inbound.write(Buffer.concat(chunks.map(({ chunk }) => chunk)), () => done());
+    },
     final: () => void client.destroy(),
   });
+  const flush = (): void =>
+    void (outbound.length > 0 && client.push(Buffer.concat(outbound.splice(0))));
   client.once('end', () => client.destroy()).once('close', () => inbound.destroy());
-  inbound.once('close', () => client.push(null));
+  inbound.once('close', () => {
+    flush();
+    client.push(null);
+  });
   const server: ByteStream = {
-    write: (bytes) => void (inbound.destroyed || client.push(bytes)),
+    write: (bytes) => {
+      if (!inbound.destroyed && outbound.push(bytes) === 1) process.nextTick(flush);
+    },
     onData: (receive) => void inbound.on('data', receive),
     onClose: (closed) => void inbound.once('close', () => closed()),
     close: () => void inbound.destroy(),

@@ -1,6 +1,6 @@
 /**
  * Connects and lists the replicas of applications. The gateway checks a replica's API key, and then
- * relays its messages to a node as lines.
+ * hands the connection over to its node, or relays the messages to a node as lines.
  */
 import type { Duplex } from 'node:stream';
 import Type, { type Static } from 'typebox';
@@ -23,7 +23,8 @@ import { permit } from './auth.ts';
 import type { SocketExchange, SocketRoute } from './extension.ts';
 import { KeyedSockets } from './keyed-sockets.ts';
 import { type Operation, operation } from './operation.ts';
-import { relayReplica } from './replica-relay.ts';
+import type { HandOver } from './replica-handover.ts';
+import { acceptWebSocket, relayReplica } from './replica-relay.ts';
 import { withNodeNames } from './tenant-runs.ts';
 
 const ReplicaSchema = Type.Object(
@@ -65,12 +66,13 @@ const REPLICAS_PER_KEY = 1_000;
 export function replicaRoute(
   node: ControlClient,
   ports: Pick<Ports, 'clock' | 'timers'>,
+  handOver: HandOver | undefined,
 ): SocketRoute {
   const sockets = new KeyedSockets(ports, REPLICAS_PER_KEY, 'replicas');
   const shards = new KeyedSockets(ports, REPLICAS_PER_KEY, 'extra shards of replicas');
   const { parameters } = TOOL_PROTOCOL;
   const handle = async (exchange: SocketExchange): Promise<Result<void>> => {
-    const { request, socket, head, authenticate } = exchange;
+    const { request, socket, authenticate } = exchange;
     const caller = authenticate();
     if (!caller.ok) return caller;
     const { role, serves } = caller.value;
@@ -84,15 +86,14 @@ export function replicaRoute(
     );
     if (!counted.ok) return counted;
     const acceptsLines = query.has(parameters.lines);
-    const { WebSocketServer } = await import('ws');
-    const hub = await openHub(node, caller.value, query.get(parameters.node));
+    const grant = await grantOf(node, caller.value);
+    if (grant.ok && handOver?.(exchange, { grant: String(grant.value), acceptsLines }))
+      return success(undefined);
+    const hub = grant.ok ? await openHub(node, grant.value, query.get(parameters.node)) : grant;
     const endHub = (): void => void (hub.ok && hub.value.end());
     if (socket.destroyed) return success(endHub());
     socket.once('close', endHub);
-    const settings = { noServer: true, clientTracking: false, autoPong: false };
-    const server = new WebSocketServer({ ...settings, maxPayload: TOOL_PROTOCOL.messageBytes });
-    server.handleUpgrade(request, socket, head, (replica) => {
-      replica.on('error', () => socket.destroy());
+    await acceptWebSocket(exchange, (replica) => {
       if (hub.ok) relayReplica({ replica, socket, hub: hub.value, acceptsLines });
       else refuse(replica, hub.error);
     });
@@ -101,27 +102,30 @@ export function replicaRoute(
   return { path: TOOL_PROTOCOL.path, handle };
 }
 
-/** Fails with POLICY_DENIED or NODE_AWAY. */
-async function openHub(
-  node: ControlClient,
-  caller: Caller,
-  preferred: string | null,
-): Promise<Result<Duplex>> {
+const noNode = (): Result<never> =>
+  failure('NODE_AWAY', { reason: 'no node accepts replicas now' });
+
+/** Returns what the caller's replicas may serve. Fails with POLICY_DENIED or NODE_AWAY. */
+async function grantOf(node: ControlClient, caller: Caller): Promise<Result<URLSearchParams>> {
   const { id: key, tenant } = caller;
   const { tools = [], tenants = [tenant] } = caller.serves ?? {};
   const permitted = await permit({ node, caller }, 'connectReplica', tenant);
-  if (!permitted.ok && permitted.error.code === 'POLICY_DENIED') return permitted;
-  const grant = new URLSearchParams({
-    key,
-    tenant,
-    tools: tools.join(' '),
-    tenants: tenants.join(' '),
-  });
+  if (!permitted.ok) return permitted.error.code === 'POLICY_DENIED' ? permitted : noNode();
+  return success(
+    new URLSearchParams({ key, tenant, tools: tools.join(' '), tenants: tenants.join(' ') }),
+  );
+}
+
+/** Fails with NODE_AWAY. */
+async function openHub(
+  node: ControlClient,
+  grant: URLSearchParams,
+  preferred: string | null,
+): Promise<Result<Duplex>> {
   const serving = preferred === null ? [] : await runOwnersOf(node).current();
   const name = serving.find((each) => each.node === preferred)?.name;
-  const hub = permitted.ok && (await node.openWorkerStream(grant, REPLICA_STREAM_PATH, name));
-  if (!hub) return failure('NODE_AWAY', { reason: 'no node accepts replicas now' });
-  return success(hub.on('error', () => hub.destroy()));
+  const hub = await node.openWorkerStream(grant, REPLICA_STREAM_PATH, name);
+  return hub ? success(hub.on('error', () => hub.destroy())) : noNode();
 }
 
 /** A standard WebSocket client cannot read an HTTP error, so the reason is a message. */

@@ -8,7 +8,15 @@ import { type HttpServer, type HttpServerOptions, startHttpServer } from './serv
 export interface GatewayOptions
   extends Pick<
     HttpServerOptions,
-    'dataDir' | 'host' | 'port' | 'names' | 'tls' | 'behindProxy' | 'extensions' | 'direct'
+    | 'dataDir'
+    | 'host'
+    | 'port'
+    | 'names'
+    | 'tls'
+    | 'behindProxy'
+    | 'extensions'
+    | 'direct'
+    | 'toNode'
   > {
   /** A further key, for the program that embeds the node. */
   readonly ownKey?: string | undefined;

@@ -1,7 +1,9 @@
 /** Relays the messages between a replica's WebSocket and a node. It passes on their bytes, and parses none. */
 import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
+import { TOOL_PROTOCOL } from '../../contracts/index.ts';
 import { batchWrites } from '../control/batch-writes.ts';
+import type { SocketExchange } from './extension.ts';
 
 export interface ReplicaRelay {
   readonly replica: WebSocket;
@@ -16,6 +18,20 @@ export interface ReplicaRelay {
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const AS_TEXT = { binary: false } as const;
+
+/** Completes the handshake of a replica. `accepted` is not called if the request is invalid or the client has left. */
+export async function acceptWebSocket(
+  { request, socket, head }: Omit<SocketExchange, 'authenticate'>,
+  accepted: (replica: WebSocket) => void,
+): Promise<void> {
+  const { WebSocketServer } = await import('ws');
+  const settings = { noServer: true, clientTracking: false, autoPong: false };
+  const server = new WebSocketServer({ ...settings, maxPayload: TOOL_PROTOCOL.messageBytes });
+  server.handleUpgrade(request, socket, head, (replica) => {
+    replica.on('error', () => socket.destroy());
+    accepted(replica);
+  });
+}
 
 export function relayReplica({ replica, socket, hub, acceptsLines }: ReplicaRelay): void {
   // Automatic pongs would pile up for a client that pings and never reads.

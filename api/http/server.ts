@@ -14,6 +14,7 @@ import {
   type Result,
   reasonOf,
   type SkeinError,
+  type SocketChannel,
   success,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
@@ -59,6 +60,8 @@ export interface HttpServerOptions {
   readonly version: string;
   /** @internal Set if the node runs in this process. */
   readonly direct?: DirectLink;
+  /** @internal Set if the node's process started this one, and takes over the connections of replicas. */
+  readonly toNode?: SocketChannel | undefined;
   /** The routes of optional features. */
   readonly extensions?: readonly HttpExtension[];
   readonly subscriptions?: Partial<SubscriptionSettings>;
@@ -128,7 +131,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     extensions,
     mounted,
   });
-  const socketRoutes = socketRoutesOf(node, ports, mounted, router.onSocketRequest);
+  const socketRoutes = socketRoutesOf(node, ports, mounted, router.onSocketRequest, options.toNode);
   const sockets = new SocketRoutes(socketRoutes, auth, countOf('sockets'));
   const webSockets = new WebSocketSubscriptions(router.onWebSocket, ports.timers);
   const settings = {

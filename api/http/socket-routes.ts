@@ -1,11 +1,12 @@
 /** Serves the routes that take over a connection. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { errorOf, type Ports, type Result } from '../../contracts/index.ts';
+import { errorOf, type Ports, type Result, type SocketChannel } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import { replicaRoute } from './app-replicas.ts';
 import { type AuthSettings, checkHostAndOrigin, holderOfKey, loadKey } from './auth.ts';
 import type { MountedExtension, SocketRoute } from './extension.ts';
+import { handOverThrough } from './replica-handover.ts';
 import { requestSocketRoute } from './request-socket.ts';
 import { problemOf } from './responses.ts';
 import { pathOf } from './route-table.ts';
@@ -17,8 +18,9 @@ export const socketRoutesOf = (
   ports: Pick<Ports, 'clock' | 'timers'>,
   mounted: readonly MountedExtension[],
   serve: ServeSocketRequest,
+  toNode: SocketChannel | undefined,
 ): readonly SocketRoute[] => [
-  replicaRoute(node, ports),
+  replicaRoute(node, ports, toNode && handOverThrough(toNode)),
   requestSocketRoute({ node, ports, serve }),
   ...mounted.flatMap((each) => each.socketRoutes ?? []),
 ];

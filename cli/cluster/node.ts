@@ -91,7 +91,7 @@ async function openEndpoints(
   const control = await startControlServer(node, data, () => link?.next());
   if (!control.ok) return control;
   if (link) node.faults.holdRestartsWith((forMs) => holdRestart(data, node.id, forMs));
-  const gateway = await startGatewayProcess({ ...http, data });
+  const gateway = await startGatewayProcess({ ...http, data }, node);
   const close = async (): Promise<void> => {
     await gateway?.close();
     await control.value.close();

@@ -139,7 +139,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
     await node.close();
     return reportError(control.error, options.json);
   }
-  const gateway = await startGatewayProcess(options);
+  const gateway = await startGatewayProcess(options, node);
   const { id, metricsUrl } = node;
   await timeline.report('done', asJson({ node: id, pid: process.pid, metricsUrl }));
   if (options.json)

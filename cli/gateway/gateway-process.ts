@@ -3,7 +3,7 @@
  * restarted when it exits.
  */
 import { type AddressInfo, connect, createServer } from 'node:net';
-import { checkListenAddress } from '../../api/index.ts';
+import { checkListenAddress, serveReplicasOf } from '../../api/index.ts';
 import {
   failure,
   type ProcessHandle,
@@ -15,7 +15,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import { realPorts, realProcesses, signalProcess } from '../../host/index.ts';
-import { directUrl } from '../../runtime/index.ts';
+import { directUrl, type SkeinNode } from '../../runtime/index.ts';
 import type { HttpFlags } from './http-flags.ts';
 
 const RESTART_MS = 1_000;
@@ -73,10 +73,11 @@ export function gatewayDefaults(flags: HttpFlags): Pick<Settings, 'publicUrl'> {
 
 /**
  * Resolves when the gateway is listening, or with undefined if no port is configured. The TLS
- * settings come from the environment, as for `skein serve`.
+ * settings come from the environment, as for `skein serve`. `node` is given if it runs in this process.
  */
 export async function startGatewayProcess(
   options: HttpFlags & { readonly data: string },
+  node?: SkeinNode,
 ): Promise<GatewayProcess | undefined> {
   const { data, httpPort, httpName = [], behindProxy } = options;
   const host = hostOf(options);
@@ -105,7 +106,9 @@ export async function startGatewayProcess(
       args,
       env: process.env as Record<string, string>,
       sharesStderr: true,
+      sharesSockets: node !== undefined,
     });
+    if (node && child.sockets) serveReplicasOf(node, child.sockets);
     child.onExit(() => {
       child = undefined;
       if (isClosed) return;

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, watchFile } from 'node:fs';
 import { type HttpServer, type HttpTls, startGateway } from '../../api/http/index.ts';
 import { decodeText, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { loadHttpExtensions } from '../../features/index.ts';
-import { openParentPipe } from '../../host/index.ts';
+import { openParentPipe, parentSocketChannel } from '../../host/index.ts';
 import {
   bold,
   type GlobalOptions,
@@ -50,6 +50,7 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
     names,
     tls: tls.value,
     behindProxy: options.behindProxy,
+    toNode: parent && parentSocketChannel(),
     extensions: await loadHttpExtensions(),
     warn: (message) => printNote(`warning: ${message}`),
   });

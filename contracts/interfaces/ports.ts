@@ -202,6 +202,16 @@ export interface ProcessSpec {
    * fires.
    */
   readonly sharesStderr?: boolean;
+  /** The child, which must be a Node.js process, gets a channel for open sockets. */
+  readonly sharesSockets?: boolean;
+}
+
+/** Carries JSON messages between two processes, in order. A socket that goes with one leaves the sender's process. */
+export interface SocketChannel {
+  readonly send: (message: object, socket?: object) => void;
+  readonly onMessage: (receive: (message: unknown, socket?: object) => void) => void;
+  /** Fires when the other process has exited. */
+  readonly onClose: (closed: () => void) => void;
 }
 
 /** How a process ended. */
@@ -250,6 +260,8 @@ export interface ProcessHandle {
    * so a process in its own session would get an equal share regardless of its own priority.
    */
   readonly yieldProcessor?: (nice: number) => void;
+  /** Set if the process was started with `sharesSockets`. */
+  readonly sockets?: SocketChannel;
   /** Sends SIGHUP, which makes a server reload its configuration. */
   readonly reload?: () => void;
   /** Sends SIGKILL, which the child cannot delay. */

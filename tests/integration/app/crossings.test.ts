@@ -7,15 +7,17 @@ import { partitionOf } from '../../../cluster/index.ts';
 import { connect } from '../../../entry/app.ts';
 import { runIdForKey } from '../../../runs/index.ts';
 import { countCrossings } from '../../support/crossings.ts';
-import { APP_KEY, gatewayFor, supervisorFor } from '../../support/gateways.ts';
+import { APP_KEY, gatewayFor, gatewayOf, supervisorFor } from '../../support/gateways.ts';
 import { NatsNodes, ownedBy } from '../../support/nats-nodes.ts';
 import { dataDir } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 import { workflowFiles, workflowNode } from '../../support/workflows.ts';
 
-/** On each of two links: the start, its confirmation, three calls, their results and the output. */
-const DIRECT = { application: 9, supervisor: 0, nodes: 9, peers: 0 };
+/** The start, its confirmation and the output pass the gateway. Three calls and their results do not. */
+const DIRECT = { application: 9, supervisor: 0, nodes: 3, peers: 0 };
+/** The gateway of a group relays the calls and their results too. */
+const RELAYED = { ...DIRECT, nodes: 9 };
 
 const files = workflowFiles();
 files.make(
@@ -37,14 +39,14 @@ function expectAtMost(counts, limits) {
     expect(counts[stage], `${stage} in ${JSON.stringify(counts)}`).toBeLessThanOrEqual(limit);
 }
 
-it('takes nine frames on each link of a standalone node, and starts many runs with one frame', async () => {
+it('takes twelve frames on a standalone node, and starts many runs with one frame', async () => {
   await using stack = new AsyncDisposableStack();
   const data = dataDir();
   stack.defer(data.remove);
   const crossings = stack.use(countCrossings());
   const node = await workflowNode({ dataDir: data.path, control: true });
   stack.defer(() => node.close());
-  const gateway = await gatewayFor(data.path);
+  const gateway = await gatewayOf(node, data.path);
   stack.defer(gateway.close);
   const app = stack.use(await connectTo(gateway.url));
   await complete(app, 'first');
@@ -78,7 +80,7 @@ withNats.describe('in a cluster', () => {
     }
   }
 
-  async function expectDirectRuns(url) {
+  async function expectDirectRuns(url, limits) {
     await using app = await connectTo(url);
     const hasShard = ({ id, replicas }) =>
       replicas.slots
@@ -92,22 +94,25 @@ withNats.describe('in a cluster', () => {
         const { supervisor, peers } = await run();
         return supervisor + peers === 0;
       });
-      expectAtMost(await run(), DIRECT);
+      expectAtMost(await run(), limits);
     }
   }
 
   it('takes no more for a run of any node, if each has a gateway', async () => {
     const gateways = await Promise.all(
-      ['a', 'b'].map((name) => gatewayFor(`${group}/nodes/${name}`)),
+      ['a', 'b'].map((name) => gatewayOf(nodes[name], `${group}/nodes/${name}`)),
     );
     for (const { close } of gateways) stack.defer(close);
-    await expectDirectRuns(gateways.map(({ url }) => url));
+    await expectDirectRuns(
+      gateways.map(({ url }) => url),
+      DIRECT,
+    );
   });
 
-  it('takes no more, and none through the supervisor, behind the one gateway of a group', async () => {
+  it('takes eighteen, and none through the supervisor, behind the one gateway of a group', async () => {
     stack.defer((await supervisorFor(group, nodes)).close);
     const gateway = await gatewayFor(group);
     stack.defer(gateway.close);
-    await expectDirectRuns(gateway.url);
+    await expectDirectRuns(gateway.url, RELAYED);
   });
 });
