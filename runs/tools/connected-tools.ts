@@ -128,6 +128,16 @@ export class ConnectedTools {
       wake,
     });
     this.deliveries = new Deliveries({ system, directory, slots, call, isCutOff, stopping });
+    directory.watch(() => this.#repeatLostAcks());
+  }
+
+  /** A replica that has moved to another node would otherwise wait for those acknowledgements when it stops. */
+  #repeatLostAcks(): void {
+    for (const { id: replica, connection } of this.#hub.statuses()) {
+      if ((this.#directory.find(replica)?.connection ?? 0) <= connection) continue;
+      for (const id of this.#hub.find(replica)?.takeLostAcks() ?? [])
+        this.deliveries.acknowledge({ id, replica });
+    }
   }
 
   /** The requests that this node serves for the owners of runs. */

@@ -184,6 +184,7 @@ export class ReplicaHub {
       setFrozen: (isFrozen) => (isFrozen ? stream.hold() : stream.release()),
     });
     if (faults?.thawOf(id)) stream.hold();
+    if (previous) session.acknowledge(previous.takeLostAcks());
     log.info('replica connected', {
       replica: id,
       tenant: offer.tenant,

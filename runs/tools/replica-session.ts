@@ -77,6 +77,8 @@ export class ReplicaSession {
   readonly #isBlocked: boolean;
   /** The dropped calls of which the replica has not been told yet. */
   readonly #acks: string[] = [];
+  /** The acknowledgements that were sent, and that no pong has shown the replica to have read. */
+  readonly #unreadAcks = new Set<string>();
   #ackTimer: TimerHandle | undefined;
   #missedPings = 0;
   #inheritedLength = 0;
@@ -165,6 +167,13 @@ export class ReplicaSession {
       this.#cancel(call);
     }
     this.#drop(calls.filter((call) => !this.#executing.has(call)));
+  }
+
+  /** Returns the acknowledgements that the replica's next connection must repeat, because this one may have lost them. */
+  takeLostAcks(): readonly string[] {
+    const ids = [...this.#unreadAcks];
+    this.#unreadAcks.clear();
+    return ids;
   }
 
   /** Ends the connection. The results that have arrived stay available. */
@@ -331,7 +340,9 @@ export class ReplicaSession {
     if (this.#acks.length === 0) return;
     this.#ackTimer?.cancel();
     this.#ackTimer = undefined;
-    this.#parts.send({ type: 'ack', ids: this.#acks.splice(0) });
+    const ids = this.#acks.splice(0);
+    for (const id of ids) this.#unreadAcks.add(id);
+    this.#parts.send({ type: 'ack', ids });
   }
 
   #drain(): void {
@@ -361,7 +372,13 @@ export class ReplicaSession {
 
   #ping(): Promise<void> {
     this.#send({ type: 'ping' });
-    return new Promise((resolve) => this.#pings.push(resolve));
+    const acks = [...this.#unreadAcks];
+    return new Promise((resolve) =>
+      this.#pings.push(() => {
+        if (!this.#isClosed) for (const id of acks) this.#unreadAcks.delete(id);
+        resolve();
+      }),
+    );
   }
 
   #scheduleHeartbeat(): void {

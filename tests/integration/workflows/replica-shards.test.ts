@@ -16,7 +16,13 @@ beforeAll(async () => {
 afterAll(files.remove);
 
 /** Each node is its own URL. A call takes `callMs`. */
-async function application({ concurrency = 17, callMs = 0, nodes = [RELAY, OWNER] } = {}) {
+async function application({
+  concurrency = 17,
+  callMs = 0,
+  nodes = [RELAY, OWNER],
+  hasAcks = true,
+  urls = [RELAY, OWNER],
+} = {}) {
   const simulated = simulatedReplicas({ packages });
   const { engine, time } = simulated;
   const [received, links, unreachable] = [[], [], new Set()];
@@ -30,7 +36,7 @@ async function application({ concurrency = 17, callMs = 0, nodes = [RELAY, OWNER
   const reachable = () => nodes.filter((node) => !unreachable.has(node));
   const shards = new ReplicaShards({
     identity: { instance: 'sharded-1', name: 'shop', concurrency, tools: { work: {} } },
-    urls: [RELAY, OWNER],
+    urls,
     cluster: {
       nodes: () => reachable().map((node) => ({ node, url: node })),
       silentUrls: () => [],
@@ -38,6 +44,7 @@ async function application({ concurrency = 17, callMs = 0, nodes = [RELAY, OWNER
     random: () => 0,
     open: ({ url }, _isExtra, events) => {
       const onMessage = (text) => {
+        if (!hasAcks && JSON.parse(text).type === 'ack') return;
         received.push({ ...JSON.parse(text), via: url, atMs: time.clock.monotonicMs() });
         events.onMessage(text);
       };
@@ -144,9 +151,28 @@ it('closes all its shards when their calls have finished', async () => {
   ]);
 });
 
-describe('after its connection has lost an acknowledgement', () => {
+it.each([
+  ['is cut, and it returns to that node', (app) => app.links[1].cut(), [OWNER]],
+  ['is cut, and it moves to another node', (app) => app.lose(OWNER), [RELAY, OWNER]],
+  ['falls silent', (app) => Object.assign(app.links[1], { isBlackHole: true }), [RELAY, OWNER]],
+])('gets a lost acknowledgement again if its connection %s', async (_how, lose, urls) => {
+  const app = await application({ urls });
+  expect(await app.complete(1, 1, 50)).toEqual(['done']);
+  expect(app.ofType('ack')).toEqual([]);
+  lose(app);
+  while (app.ofType('welcome').length < 3) await app.time.advance(100);
+  let isClosed = false;
+  void app.shards.close().then(() => {
+    isClosed = true;
+  });
+  await app.time.advance(1_000);
+  expect(isClosed).toBe(true);
+  expect(app.ofType('ack').flatMap(({ ids }) => ids)).toEqual([app.ofType('call')[0].id]);
+});
+
+describe('if no node repeats a lost acknowledgement', () => {
   async function withLostAck() {
-    const app = await application();
+    const app = await application({ hasAcks: false });
     expect(await app.complete(1, 1, 50)).toEqual(['done']);
     app.lose(OWNER);
     await app.time.advance(15_000);
