@@ -16,6 +16,8 @@ export interface NodeAddress {
 export interface ChosenSocket {
   readonly url: string;
   readonly socket: RequestSocket;
+  /** The ID of the request's run, if the socket leads to its owner. */
+  readonly run?: string;
 }
 
 const FIRST_ANSWER_MS = 5_000;
@@ -26,7 +28,8 @@ export class NodeSockets {
   readonly #sockets: readonly ChosenSocket[];
   readonly #oneSettled = new AbortController();
   readonly #allSettled = new AbortController();
-  #byPartition: (ChosenSocket | undefined)[] = [];
+  /** For each partition, the sockets whose gateways list it, in the order in which they first did. */
+  #claims: readonly (readonly ChosenSocket[])[] = [];
   #ownTenant = '';
 
   constructor(
@@ -67,30 +70,51 @@ export class NodeSockets {
     tenant: string | undefined,
     usualUrl: string,
   ): ChosenSocket | undefined {
-    const owner = address && this.#sockets.length > 1 && this.#ownerOf(address, tenant);
-    const chosen = owner || this.#sockets.find(({ url }) => url === usualUrl);
-    return chosen?.socket.gateway ? chosen : undefined;
+    const usual = this.#sockets.find(({ url, socket }) => url === usualUrl && socket.gateway);
+    if (!address || this.#sockets.length === 1) return usual;
+    const run =
+      'run' in address ? address.run : runIdForKey(tenant ?? this.#ownTenant, address.key);
+    const owner = this.#ownerOf(run);
+    if (owner?.socket.gateway) return { ...owner, run };
+    // The usual URL may have lost its socket because it is frozen.
+    return usual ?? this.#sockets.find(({ socket }) => socket.gateway?.nodes.length);
+  }
+
+  /**
+   * Returns whether a tenant's starts may go to different gateways. Each gateway applies `runsAtOnce` to one start
+   * at a time, so several would exceed it. They report that quota only for the tenant of the API key.
+   */
+  maySpreadStarts(tenant = this.#ownTenant): boolean {
+    return (
+      tenant === this.#ownTenant && !this.#sockets.some(({ socket }) => socket.gateway?.limitsRuns)
+    );
   }
 
   close(): void {
     for (const { socket } of this.#sockets) socket.close();
   }
 
-  #ownerOf(address: RunAddress, tenant = this.#ownTenant): ChosenSocket | undefined {
-    const run = 'run' in address ? address.run : runIdForKey(tenant, address.key);
-    return this.#byPartition[partitionOf(run, this.#byPartition.length)];
+  /** A frozen gateway's last list still has the partitions that it has lost, so the newest claim counts. */
+  #ownerOf(run: string): ChosenSocket | undefined {
+    return this.#claims[partitionOf(run, this.#claims.length)]?.at(-1);
   }
 
   #onChange(): void {
     const counts = this.#sockets.flatMap(({ socket }) => socket.gateway?.nodes ?? []);
     const count = Math.max(1, ...counts.map((each) => each.count));
-    this.#byPartition = Array.from({ length: count });
+    const claims = Array.from({ length: count }, (): ChosenSocket[] => []);
     for (const chosen of this.#sockets) {
       const { nodes = [], tenant = this.#ownTenant } = chosen.socket.gateway ?? {};
       this.#ownTenant = tenant;
       for (const node of nodes.filter((each) => each.count === count))
-        for (const partition of node.owned) this.#byPartition[partition] = chosen;
+        for (const partition of node.owned) claims[partition]?.push(chosen);
     }
+    this.#claims = claims.map((now, partition) => {
+      const kept = this.#claims[partition]?.filter((each) => now.includes(each)) ?? [];
+      return [...new Set([...kept, ...now])];
+    });
+    for (const { socket } of this.#sockets)
+      socket.endWaits((run) => (this.#ownerOf(run)?.socket ?? socket) !== socket);
     this.#oneSettled.abort();
     if (this.#sockets.every(({ socket }) => socket.isSettled)) this.#allSettled.abort();
   }

@@ -1,8 +1,8 @@
 /** Keeps a request socket to one gateway open. While it is not, requests go by HTTP. */
 import { SkeinHttpError } from '../client/http-error.ts';
 import {
+  type GatewayListing,
   REQUEST_SOCKET,
-  type ReachedNode,
   type RequestHead,
   type SocketMessage,
 } from '../client/socket-protocol.ts';
@@ -18,6 +18,10 @@ export interface SocketCall {
   readonly headers: Readonly<Record<string, string>>;
   /** Called before the response resolves, if the output of the started run may follow. */
   readonly onOutput?: ((output: Promise<EarlyOutput>) => void) | undefined;
+  /** The response to a wait whose run has moved to another node, upon which the caller asks again. */
+  readonly answerIfMoved?: unknown;
+  /** The ID of the run, if this socket was chosen because it leads to the owner. */
+  readonly run?: string | undefined;
 }
 
 export interface SocketAnswer {
@@ -27,9 +31,13 @@ export interface SocketAnswer {
   readonly cancel: () => void;
 }
 
-interface OpenCall extends Pick<SocketCall, 'onOutput'> {
+interface OpenCall extends Pick<SocketCall, 'onOutput' | 'answerIfMoved' | 'run'> {
   readonly resolve: (body: unknown) => void;
   readonly reject: (error: Error) => void;
+}
+
+interface OpenOutput extends Pick<SocketCall, 'run'> {
+  readonly end: (output: EarlyOutput) => void;
 }
 
 /** Ticks are counted instead of time, so that a tool that blocks the event loop does not end the connection. */
@@ -46,12 +54,12 @@ export const SOCKET_BODY_LENGTH_MAX = FRAME_LENGTH;
 const OUTPUTS_MAX = 256;
 
 export class RequestSocket {
-  /** The nodes behind the gateway, and the tenant of the API key. It is undefined while the socket is not open. */
-  gateway: { readonly nodes: readonly ReachedNode[]; readonly tenant: string } | undefined;
+  /** It is undefined while the socket is not open. */
+  gateway: GatewayListing | undefined;
   readonly #connect: (events: SocketEvents) => ReplicaSocket;
   readonly #onChange: () => void;
   readonly #calls = new Map<number, OpenCall>();
-  readonly #outputs = new Map<number, (output: EarlyOutput) => void>();
+  readonly #outputs = new Map<number, OpenOutput>();
   #socket: ReplicaSocket | undefined;
   #timer: NodeJS.Timeout | undefined;
   #frame = '';
@@ -73,17 +81,34 @@ export class RequestSocket {
   }
 
   /** The socket must be open. */
-  send({ path, body, headers, onOutput }: SocketCall): SocketAnswer {
+  send({ path, body, headers, onOutput, answerIfMoved, run }: SocketCall): SocketAnswer {
     const id = ++this.#lastId;
     const wantsOutput = onOutput !== undefined && this.#outputs.size < OUTPUTS_MAX;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
-    this.#calls.set(id, { resolve, reject, onOutput });
+    this.#calls.set(id, { resolve, reject, onOutput, answerIfMoved, run });
     this.#write({ id, path, headers, wantsOutput }, body);
     const cancel = (): void => {
       if (this.#calls.delete(id)) this.#write({ id });
       this.#closeIfIdle();
     };
     return { body: promise, cancel };
+  }
+
+  /** Ends the waits for runs that have another owner now. A frozen node would hold them until they time out. */
+  endWaits(hasMoved: (run: string) => boolean): void {
+    for (const [id, { run, end }] of this.#outputs) {
+      if (run === undefined || !hasMoved(run)) continue;
+      this.#outputs.delete(id);
+      this.#write({ id });
+      end(undefined);
+    }
+    for (const [id, { run, answerIfMoved, resolve }] of this.#calls) {
+      if (run === undefined || answerIfMoved === undefined || !hasMoved(run)) continue;
+      this.#calls.delete(id);
+      this.#write({ id });
+      resolve(answerIfMoved);
+    }
+    this.#closeIfIdle();
   }
 
   /** Takes no further requests, and disconnects when the open ones have their responses. */
@@ -137,10 +162,11 @@ export class RequestSocket {
     this.#calls.delete(id);
     if ('problem' in message) call?.reject(new SkeinHttpError(message.problem));
     else if ('body' in message) {
-      if (message.isOpen) call?.onOutput?.(new Promise((end) => this.#outputs.set(id, end)));
+      if (message.isOpen)
+        call?.onOutput?.(new Promise((end) => this.#outputs.set(id, { run: call.run, end })));
       call?.resolve(message.body);
     } else {
-      this.#outputs.get(id)?.('output' in message ? { output: message.output } : undefined);
+      this.#outputs.get(id)?.end('output' in message ? { output: message.output } : undefined);
       this.#outputs.delete(id);
     }
     this.#closeIfIdle();
@@ -163,7 +189,7 @@ export class RequestSocket {
     clearTimeout(this.#timer);
     socket?.close();
     for (const { reject } of this.#calls.values()) reject(new Error('the WebSocket has closed'));
-    for (const end of this.#outputs.values()) end(undefined);
+    for (const { end } of this.#outputs.values()) end(undefined);
     this.#calls.clear();
     this.#outputs.clear();
   }

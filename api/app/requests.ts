@@ -33,7 +33,9 @@ export interface AppRequest {
   /** Called with each error after which the request is repeated. */
   readonly onRetry?: (error: SkeinHttpError) => void;
   /** Set if a request socket can carry the request. */
-  readonly onSocket?: Pick<SocketCall, 'onOutput'> & { readonly address: RunAddress | undefined };
+  readonly onSocket?: Pick<SocketCall, 'onOutput' | 'answerIfMoved'> & {
+    readonly address: RunAddress | undefined;
+  };
 }
 
 /** One attempt of a request. */
@@ -178,10 +180,21 @@ export class Requests {
   ): Sent | undefined {
     if (!onSocket || (body?.length ?? 0) > SOCKET_BODY_LENGTH_MAX) return undefined;
     const { tenant, url: usualUrl } = this.#connection;
-    const chosen = this.#sockets()?.choose(onSocket.address, tenant, usualUrl);
+    const { address, onOutput, answerIfMoved } = onSocket;
+    const sockets = this.#sockets();
+    const isStart = body !== undefined;
+    const mayGoToOwner = !isStart || sockets?.maySpreadStarts(tenant);
+    const chosen = sockets?.choose(mayGoToOwner ? address : undefined, tenant, usualUrl);
     if (!chosen) return undefined;
     const headers = tenant === undefined ? given : { ...given, [TENANT_HEADER]: tenant };
-    const sent = chosen.socket.send({ path, body, headers, onOutput: onSocket.onOutput });
+    const sent = chosen.socket.send({
+      path,
+      body,
+      headers,
+      onOutput,
+      answerIfMoved,
+      run: chosen.run,
+    });
     return { url: chosen.url, answer: sent.body, cancel: sent.cancel };
   }
 

@@ -70,7 +70,9 @@ export class Results {
       const holdMs = this.#held < heldMax ? HOLD_MS : 0;
       const path = `/v1/runs/${encodeURIComponent(id)}/result?waitMs=${holdMs}`;
       if (holdMs > 0) this.#held++;
-      const request = { path, holdMs, until, onSocket: { address: addressOfRun(id) } };
+      const answerIfMoved = holdMs > 0 ? { isFinished: false } : undefined;
+      const onSocket = { address: addressOfRun(id), answerIfMoved };
+      const request = { path, holdMs, until, onSocket };
       const view = await this.#requests.send<RunResultView>(request).finally(() => {
         if (holdMs > 0) this.#held--;
       });

@@ -33,10 +33,18 @@ export interface ReachedNode {
   readonly owned: readonly number[];
 }
 
+/** What a gateway reports about itself. */
+export interface GatewayListing {
+  readonly nodes: readonly ReachedNode[];
+  /** The tenant of the API key. */
+  readonly tenant: string;
+  /** That tenant has the quota `runsAtOnce`, which is exact only for the starts of one gateway. */
+  readonly limitsRuns?: true;
+}
+
 /** A message from the gateway. */
 export type SocketMessage =
-  /** `tenant` is that of the API key. */
-  | { readonly nodes: readonly ReachedNode[]; readonly tenant: string }
+  | GatewayListing
   /** With `isOpen`, a last message for the request follows. */
   | { readonly id: number; readonly body: unknown; readonly isOpen?: true }
   | { readonly id: number; readonly problem: ProblemFields & { readonly retryAfterMs?: number } }

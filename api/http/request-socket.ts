@@ -13,6 +13,7 @@ import {
   parseLeniently,
   type Result,
   success,
+  type TenantId,
   type TimerHandle,
 } from '../../contracts/index.ts';
 import { REQUEST_SOCKET, type RequestHead, type SocketMessage } from '../client/socket-protocol.ts';
@@ -44,6 +45,8 @@ export interface RequestSocketParts {
   readonly node: ControlClient;
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly serve: ServeSocketRequest;
+  /** Returns whether a tenant has the quota `runsAtOnce`. */
+  readonly limitsRuns: (tenant: TenantId) => Promise<boolean>;
 }
 
 /** Returns the route through which applications open request sockets. */
@@ -73,7 +76,7 @@ interface Peer {
   readonly socket: Duplex;
   /** The request that has opened the socket. Its credential applies to every request. */
   readonly request: IncomingMessage;
-  readonly tenant: string;
+  readonly tenant: TenantId;
 }
 
 class RequestSocket {
@@ -150,20 +153,24 @@ class RequestSocket {
   }
 
   async #listNodes(): Promise<void> {
-    const { node, ports } = this.#parts;
+    const { node, ports, limitsRuns } = this.#parts;
     const { socket, tenant } = this.#peer;
-    const serving = await runOwnersOf(node).current();
+    const [serving, isLimited] = await Promise.all([
+      runOwnersOf(node).current(),
+      limitsRuns(tenant),
+    ]);
     if (socket.destroyed) return;
     const nodes = serving.map((each) => ({
       node: each.node,
       count: each.count,
       owned: each.owned,
     }));
-    const [text, atMs] = [JSON.stringify(nodes), ports.clock.monotonicMs()];
+    const listing = { nodes, tenant, ...(isLimited && { limitsRuns: isLimited }) };
+    const [text, atMs] = [JSON.stringify(listing), ports.clock.monotonicMs()];
     const isDue = atMs - this.#listed.atMs >= REQUEST_SOCKET.heartbeatMs - NODES_MS;
     if ((text !== this.#listed.text || isDue) && !socket.writableNeedDrain) {
       this.#listed = { text, atMs };
-      this.#send({ nodes, tenant });
+      this.#send(listing);
     }
     this.#timer = ports.timers.after(NODES_MS, () => void this.#listNodes());
   }

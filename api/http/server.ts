@@ -16,6 +16,7 @@ import {
   type SkeinError,
   type SocketChannel,
   success,
+  type TenantId,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { ControlClient } from '../control/client.ts';
@@ -131,7 +132,12 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     extensions,
     mounted,
   });
-  const socketRoutes = socketRoutesOf(node, ports, mounted, router.onSocketRequest, options.toNode);
+  const limitsRuns = async (tenant: TenantId): Promise<boolean> => {
+    await tenants.records.refreshIfOld(tenant);
+    return !quotas.admitsAll({ tenant, node });
+  };
+  const serve = router.onSocketRequest;
+  const socketRoutes = socketRoutesOf({ node, ports, serve, limitsRuns }, mounted, options.toNode);
   const sockets = new SocketRoutes(socketRoutes, auth, countOf('sockets'));
   const webSockets = new WebSocketSubscriptions(router.onWebSocket, ports.timers);
   const settings = {

@@ -1,27 +1,23 @@
 /** Serves the routes that take over a connection. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { errorOf, type Ports, type Result, type SocketChannel } from '../../contracts/index.ts';
-import type { ControlClient } from '../control/client.ts';
+import { errorOf, type Result, type SocketChannel } from '../../contracts/index.ts';
 import { replicaRoute } from './app-replicas.ts';
 import { type AuthSettings, checkHostAndOrigin, holderOfKey, loadKey } from './auth.ts';
 import type { MountedExtension, SocketRoute } from './extension.ts';
 import { handOverThrough } from './replica-handover.ts';
-import { requestSocketRoute } from './request-socket.ts';
+import { type RequestSocketParts, requestSocketRoute } from './request-socket.ts';
 import { problemOf } from './responses.ts';
 import { pathOf } from './route-table.ts';
-import type { ServeSocketRequest } from './socket-request.ts';
 
 /** Returns the built-in routes, followed by those of the extensions. */
 export const socketRoutesOf = (
-  node: ControlClient,
-  ports: Pick<Ports, 'clock' | 'timers'>,
+  parts: RequestSocketParts,
   mounted: readonly MountedExtension[],
-  serve: ServeSocketRequest,
   toNode: SocketChannel | undefined,
 ): readonly SocketRoute[] => [
-  replicaRoute(node, ports, toNode && handOverThrough(toNode)),
-  requestSocketRoute({ node, ports, serve }),
+  replicaRoute(parts.node, parts.ports, toNode && handOverThrough(toNode)),
+  requestSocketRoute(parts),
   ...mounted.flatMap((each) => each.socketRoutes ?? []),
 ];
 
