@@ -12,7 +12,7 @@ import { type DefinitionSandbox, type DeployedCode, readUpload } from '../../ski
 import { refused } from './catalog.ts';
 
 export interface UploadRules {
-  readonly sandbox: Pick<DefinitionSandbox, 'evaluate'>;
+  readonly sandbox: Pick<DefinitionSandbox, 'evaluate' | 'findUnloadable'>;
   readonly requireSigned: boolean | undefined;
   readonly halted: SkeinError | undefined;
   readonly ceiling: ResourceLimits;

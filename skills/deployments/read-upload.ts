@@ -7,7 +7,9 @@ import Type, { type Static } from 'typebox';
 import {
   type BuiltDeployment,
   checker,
+  type Failure,
   failure,
+  keepNewest,
   LIMITS,
   type Mismatch,
   type Result,
@@ -19,6 +21,7 @@ import {
 import type { AnyDurableActor } from '../../entry/actor.ts';
 import { report } from '../packages/actor-file.ts';
 import { manifestOfActor } from '../packages/actor-manifest.ts';
+import { packageOf } from '../packages/content-hash.ts';
 import type { DefinitionSandbox } from '../packages/definition-sandbox.ts';
 import { manifestOfWorkflow } from '../packages/workflow-manifest.ts';
 import { noDefinitions } from './build.ts';
@@ -75,12 +78,15 @@ const ReportSchema = Type.Object({
 const checkReport = checker(ReportSchema);
 type Report = Static<typeof ReportSchema>;
 
+const FROZEN_ADVICE =
+  'reuseContext freezes the built-in objects. Remove the code that changes one, or deploy without that option';
+
 const GATES: readonly string[] = ['concurrency', 'rateLimit', 'debounce'];
 
 /** Fails with PACKAGE_INVALID, PACKAGE_TAMPERED, SKILL_BUILD_FAILED, MANIFEST_INVALID, or as the sandbox does. */
 export async function readUpload(
   { name, version, code }: BuiltDeployment,
-  sandbox: Pick<DefinitionSandbox, 'evaluate'>,
+  sandbox: Pick<DefinitionSandbox, 'evaluate' | 'findUnloadable'>,
 ): Promise<Result<DeployedCode>> {
   const file = `deployment ${name}`;
   const invalid = (mismatch: Mismatch) => failure('PACKAGE_INVALID', { ...mismatch, file });
@@ -94,7 +100,39 @@ export async function readUpload(
   const reported = await report(bundles.value.reporter, file, sandbox);
   if (!reported.ok) return reported;
   const checked = checkReport(reported.value);
-  return checked.ok ? codeOf(checked.value, bundles.value, file) : invalid(checked.mismatch);
+  if (!checked.ok) return invalid(checked.mismatch);
+  const read = codeOf(checked.value, bundles.value, file);
+  if (!read.ok || !checked.value.reuseContext) return read;
+  return (await refuseUnloadable(read.value, bundles.value, sandbox)) ?? read;
+}
+
+/** The hashes of recent bundles that load in a frozen context. A scenario uploads its releases once for each seed. */
+const loadable = new Map<string, true>();
+const LOADABLE_MAX = 2_000;
+
+/** The definitions were read in a fresh context, in which code can still change the built-in objects. */
+async function refuseUnloadable(
+  { definitions, sources }: DeployedCode,
+  { files }: Bundles,
+  sandbox: Pick<DefinitionSandbox, 'findUnloadable'>,
+): Promise<Failure | undefined> {
+  const workflows = sources.flatMap((text, at) => {
+    const { manifest } = definitions.find((each) => each.source === at) ?? {};
+    const skill = manifest?.workflow && packageOf(manifest, text);
+    return skill && !loadable.has(skill.contentHash) ? [skill] : [];
+  });
+  if (workflows.length === 0) return undefined;
+  const found = await sandbox.findUnloadable(workflows);
+  if (!found.ok) return found;
+  if (!found.value) {
+    for (const { contentHash } of workflows) keepNewest(loadable, contentHash, true, LOADABLE_MAX);
+    return undefined;
+  }
+  const { skill, message, at } = found.value;
+  const { file = skill.manifest.name } = files.find((each) => each.source === skill.source) ?? {};
+  const advice = message.includes('reuseContext') ? '' : `. ${FROZEN_ADVICE}`;
+  const reason = `its top level${at ? ` (${at})` : ''} fails in a shared context, so every run would fail: ${message}${advice}`;
+  return failure('SKILL_BUILD_FAILED', { file, reason, ...(at && { at }) });
 }
 
 function codeOf(reported: Report, bundles: Bundles, deployment: string): Result<DeployedCode> {

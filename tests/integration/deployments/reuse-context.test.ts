@@ -50,6 +50,37 @@ test('a run that patches a built-in fails with its line and the name of the opti
   expect(stdout + stderr).toContain('first.ts:4');
 });
 
+test.each([
+  ['adds a method', 'Array.prototype.last = () => 1;', /polyfill\.ts:1:.*last/],
+  ['replaces a method', 'JSON.parse = JSON.parse.bind(JSON);', /parse cannot be changed/],
+  [
+    'hides the cause',
+    "if (!Reflect.set(Math, 'tau', 6)) throw new Error('no tau');",
+    /polyfill\.ts:1:.*no tau/,
+  ],
+])('a deploy is refused if the top level of a module %s', async (_what, polyfill, cause) => {
+  const files = {
+    ...filesOf('innocent'),
+    'polyfill.ts': `${polyfill} export {};`,
+    'patching.ts': `import './polyfill.ts';\n${filesOf('patching')['patching.ts']}`,
+  };
+  const refusal = await app
+    .deploy({ name: 'patching', files }, { reuseContext: true })
+    .catch((thrown) => thrown);
+  expect(refusal).toMatchObject({ code: 'SKILL_BUILD_FAILED' });
+  expect(refusal.message).toMatch(cause);
+  expect(refusal.message).toMatch(/patching\.ts.*reuseContext freezes.*deploy without that option/);
+  expect((await app.deployments.list()).map(({ name }) => name)).not.toContain('patching');
+});
+
+test('an actor may change a built-in at its top level, because it shares no context', async () => {
+  const tally = `${ACTOR}Array.prototype.last = () => 1;
+export const tally = defineDurableActor({ kind: 'tally', methods: { add: () => 1 } });`;
+  const files = { ...filesOf('beside'), 'tally.ts': tally };
+  await app.deploy({ name: 'with-actor', files }, { reuseContext: true });
+  expect(await resultOf('beside')).toEqual(SHARED);
+});
+
 test('the option gives another version of the same files, and a run keeps the behaviour that it recorded', async () => {
   const code = { name: 'files', files: filesOf('third') };
   const plain = await app.deploy(code);
