@@ -23,7 +23,7 @@ export { manifestOfActor } from './packages/actor-manifest.ts';
 export { packageOf } from './packages/content-hash.ts';
 export { DefinitionSandbox } from './packages/definition-sandbox.ts';
 export { earlierBuildOf, withLegacyBuild } from './packages/earlier-build.ts';
-export { splitDefinitionPath } from './packages/named-exports.ts';
+export { splitDefinitionPath, withReusedContext } from './packages/named-exports.ts';
 export {
   encodePackage,
   fileHashOf,

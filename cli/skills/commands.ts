@@ -27,6 +27,10 @@ export function addSkillCommands(program: CliCommand): void {
       '--tools <file>',
       'module that exports `tools`, for when the application is not running',
     )
+    .option(
+      '--reuse-context',
+      'run a workflow in a frozen context, as a deployment with this option does',
+    )
     .option('--yes', 'grant the declared capabilities without asking', false);
   addSettings(dev, ...RULES).handle(async (options: DevOptions, folder: string) =>
     (await import('./dev.ts')).devCommand(folder, options),

@@ -16,6 +16,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { makeFolder, realPorts } from '../../host/index.ts';
+import type { NodeStatus } from '../../runtime/index.ts';
 import { type GlobalOptions, printNote } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { loadTools, revisionOf } from './dev-tools.ts';
@@ -101,6 +102,13 @@ export class DevNode {
       `/v1/tenants/${DEFAULT_TENANT}/deployments`,
     );
     return all.ok && all.value.length > 0;
+  }
+
+  /** Whether the node is known to have the sandbox level `strict`, which gives each run a fresh context. */
+  async isStrict(): Promise<boolean> {
+    const status = await this.client.get<Partial<Pick<NodeStatus, 'sandboxes'>>>('/v1/status');
+    const { sandboxes = [] } = status.ok ? status.value : {};
+    return sandboxes.some(({ level }) => level.wanted === 'strict');
   }
 
   /** Registers the current version of a folder's actor. */

@@ -5,15 +5,18 @@
 
 import { resolve } from 'node:path';
 import {
+  type Failure,
+  failure,
   type Json,
   type Result,
   type Settings,
+  type SkillManifest,
   type StructuredOutcome,
   success,
   whyFailed,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { readManifest } from '../../skills/index.ts';
+import { readManifest, withReusedContext } from '../../skills/index.ts';
 import { testSkillFolder, watchFolder } from '../authoring/index.ts';
 import { progressPrinter } from '../runs/progress.ts';
 import { withWorkflowGrants } from '../runs/run.ts';
@@ -41,6 +44,8 @@ export interface DevOptions extends GlobalOptions, Settings {
   readonly input?: string;
   /** A module that exports the tools for a node that the command starts. */
   readonly tools?: string;
+  /** Runs a workflow with frozen built-in objects. */
+  readonly reuseContext?: boolean;
   /** Grants the declared capabilities without a prompt. */
   readonly yes?: boolean;
 }
@@ -53,6 +58,8 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
   // The first round reports a mistake in the code, and the next save may correct it.
   if (!first.ok && first.error.code !== 'SKILL_BUILD_FAILED')
     return reportError(first.error, options.json);
+  const misused = first.ok ? refuseOtherCode(first.value, options) : undefined;
+  if (misused) return reportError(misused.error, options.json);
   const agreed = first.ok ? await grantsFor(folder, first.value, options) : success({});
   if (!agreed.ok) return reportError(agreed.error, options.json);
   const node = new DevNode(options);
@@ -132,9 +139,16 @@ async function runOnce({
 }): Promise<Result<StructuredOutcome> | undefined> {
   const manifest = await readManifest(folder);
   if (!manifest.ok) return manifest;
+  const misused = refuseOtherCode(manifest.value, options);
+  if (misused) return misused;
   // The node may have belonged to another `skein dev` or a group that has since stopped.
   const ready = await node.ensure();
   if (!ready.ok) return ready;
+  if (options.reuseContext && (await node.isStrict()))
+    return refuseReuse(
+      'a node at the sandbox level strict',
+      'a level at which runs can share a context',
+    );
   const secrets = await tenantSecretsOf(node.client);
   const placeholders = await addPlaceholders(node.secretsFile, manifest.value, secrets);
   const isKnown = manifest.value.actor ? await node.register(folder, manifest.value) : success('');
@@ -157,8 +171,9 @@ async function runOnce({
   const printProgress = progressPrinter(realPorts.clock.monotonicMs, printNote);
   const { client } = node;
   const given = value === undefined ? {} : { input: value };
+  const path = options.reuseContext ? withReusedContext(folder) : folder;
   const request = workflow
-    ? withWorkflowGrants({ target: { kind: 'skill', skill: folder }, ...given }, granted.value)
+    ? withWorkflowGrants({ target: { kind: 'skill', skill: path }, ...given }, granted.value)
     : { target: { kind: 'plan', plan } as const, ...given };
   let hasStarted = false;
   const answer = await client.run(request, (event) => {
@@ -173,6 +188,17 @@ async function runOnce({
     if ((workflow || event.type === 'skill.logged') && !options.json) printProgress(event);
   });
   return answer.ok ? success(answer.value.outcome) : answer;
+}
+
+const refuseReuse = (found: string, expected: string): Failure =>
+  failure('ARGUMENT_INVALID', { argument: '--reuse-context', found, expected });
+
+function refuseOtherCode(
+  { name, workflow }: SkillManifest,
+  options: DevOptions,
+): Failure | undefined {
+  if (!options.reuseContext || workflow) return undefined;
+  return refuseReuse(`${name}, which is not a workflow`, "a workflow's file");
 }
 
 const codeOf = (ran: Result<StructuredOutcome> | undefined): string | undefined => {

@@ -74,7 +74,7 @@ export async function bundleActorFile(
   path: string,
   sandbox: DefinitionSandbox = DEFAULT_SANDBOX,
 ): Promise<Result<Bundle & { readonly manifest: SkillManifest }>> {
-  const { file, name } = splitDefinitionPath(path);
+  const { file, name, reuseContext } = splitDefinitionPath(path);
   const folder = dirname(file);
   const boundary = await ImportBoundary.of(folder);
   const refused = await boundary.whyNotImportable(file);
@@ -104,6 +104,7 @@ export async function bundleActorFile(
         isDefault ? workflow : withAllCapabilities(workflow),
         reporter.value.source,
         file,
+        reuseContext,
       )
     : manifestOfActor(Object(reported.value) as AnyDurableActor, file);
   if (!manifest.ok) return manifest;

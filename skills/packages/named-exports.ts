@@ -2,13 +2,21 @@
 import Type from 'typebox';
 import { checker, failure, type Json, type Result, success } from '../../contracts/index.ts';
 
+const REUSE_SUFFIX = '?reuseContext';
+
+/** Returns the path under which a workflow's file is built with `reuseContext`. */
+export const withReusedContext = (path: string): string => path + REUSE_SUFFIX;
+
 /** Separates the name of a definition, if a path has one, from its file. */
-export function splitDefinitionPath(path: string): {
+export function splitDefinitionPath(given: string): {
   readonly file: string;
   readonly name?: string;
+  readonly reuseContext?: true;
 } {
+  const reuseContext = given.endsWith(REUSE_SUFFIX);
+  const path = reuseContext ? given.slice(0, -REUSE_SUFFIX.length) : given;
   const [, file = path, name] = /^(.*\.(?:[cm]?[jt]s|[jt]sx))#([\w$-]+)$/.exec(path) ?? [];
-  return { file, name };
+  return { file, name, ...(reuseContext && { reuseContext }) };
 }
 
 /** Returns the entry of a bundle that reports each exported definition as its export and its own name. */

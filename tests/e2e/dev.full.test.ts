@@ -47,3 +47,33 @@ it('runs each save, shows where it fails, and grants the approved capabilities',
   dev.kill('SIGINT');
   expect((await ended).code).toBe(0);
 });
+
+it('runs a workflow in a frozen context with --reuse-context, and refuses that for a skill', async () => {
+  const file = join(data.path, 'frozen.ts');
+  const save = (topLevel: string): void =>
+    writeFileSync(
+      file,
+      `import { workflow } from 'skein/workflow';
+${topLevel}
+export const frozen = workflow('frozen', async () => ({ isFrozen: Object.isFrozen(Math) }));`,
+    );
+  save('');
+  const dev = startSkein(['dev', `${file}#frozen`, '--reuse-context'], data.path);
+  const ended = finished(dev);
+  let output = '';
+  for (const stream of [dev.stdout, dev.stderr])
+    stream?.on('data', (chunk: Buffer) => {
+      output += chunk;
+    });
+  await until('the run has finished', () => output.includes('"isFrozen"'), 60_000);
+  expect(output).toContain('"isFrozen": true');
+  save('Array.prototype.last = () => 1;');
+  await until('the run has failed', () => /reuseContext\s+freezes/.test(output), 60_000);
+  dev.kill('SIGINT');
+  expect((await ended).code).toBe(0);
+
+  const skill = join(data.path, 'plain');
+  await skein(['skills', 'init', skill], data.path);
+  const refused = await skein(['dev', skill, '--reuse-context'], data.path);
+  expect(refused.stderr.replace(/\s+/g, ' ')).toContain('which is not a workflow');
+});

@@ -47,6 +47,8 @@ export interface WorkflowTest {
   readonly grants?: WrittenGrants;
   /** The fakes behind `fetch`, `ctx.actor` and the other capabilities, as for `testSkill`. */
   readonly fakes?: SkillFakes;
+  /** Freezes the built-in objects, as in a deployment with this option of `connect`. Default: false. */
+  readonly reuseContext?: boolean;
   /** The virtual time in which the run must finish. Default: 1,000 days. */
   readonly within?: Duration;
   /** Determines the run's ID and `Math.random`. Default: `skein`. */

@@ -16,6 +16,7 @@ const WORKFLOW_OPTIONS = knownOptions<WorkflowTest>({
   crash: true,
   grants: optionsOfSchema(GrantSchema),
   fakes: FAKE_OPTIONS,
+  reuseContext: true,
   within: true,
   seed: true,
   startWallMs: true,
@@ -42,7 +43,7 @@ export async function testWorkflow(
   test: WorkflowTest = {},
 ): Promise<WorkflowRun> {
   assertKnownOptions('testWorkflow', WORKFLOW_OPTIONS, test);
-  const { crash, event } = test;
+  const { crash, event, reuseContext = false } = test;
   requireArgument(typeof file === 'string' || file instanceof URL, 'file', {
     found: file,
     expected: "the path or URL of a workflow's file",
@@ -56,6 +57,10 @@ export async function testWorkflow(
   requireArgument(event === undefined || isEvent, 'event', {
     found: event,
     expected: '{ name, id } with two strings',
+  });
+  requireArgument(typeof reuseContext === 'boolean', 'reuseContext', {
+    found: reuseContext,
+    expected: 'true or false',
   });
   const path = typeof file === 'string' ? resolve(file) : fileURLToPath(file) + file.hash;
   // Tests of skills and actors do not need the engine, so it is loaded on first use.

@@ -13,6 +13,7 @@ import {
 } from '../../../contracts/index.ts';
 import { grantsFrom } from '../../../contracts/schemas.ts';
 import { millisecondsOf } from '../../../skills/guest/workflow/index.ts';
+import { isActorFile, withReusedContext } from '../../../skills/index.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { ExpectationFailed, requireArgument } from '../expectation.ts';
 import { CrashingNode } from './crashing-node.ts';
@@ -66,14 +67,15 @@ export class WorkflowExecution {
   }
 
   async #execute(file: string): Promise<WorkflowRun> {
-    const { input, event, signals = {}, grants, during } = this.#test;
+    const { input, event, signals = {}, grants, during, reuseContext } = this.#test;
+    const path = reuseContext && isActorFile(file) ? withReusedContext(file) : file;
     const node = this.#node;
     const time = this.#time;
-    const { manifest } = valueIn(await this.#calls.registry.read(file));
+    const { manifest } = valueIn(await this.#calls.registry.read(path));
     const expected = 'a file whose default export is a workflow';
     requireArgument(manifest.workflow !== undefined, 'file', { found: file, expected });
     const started = await node.start({
-      target: { kind: 'skill', skill: file },
+      target: { kind: 'skill', skill: path },
       grants: grantsFrom(grants),
       ...(input !== undefined && { input: encodeValue(input) }),
       ...(event && {

@@ -32,6 +32,34 @@ const shipped = ['shipped tea', 'shipped cups'];
 const signals = { approval: true };
 const namesIn = (run) => run.calls.map(({ name }) => name);
 
+describe('with reuseContext', () => {
+  const patching = files.make(
+    `if (input.patches) Array.prototype.last = () => 1;
+    await ctx.call('ship', 'tea');
+    return Object.isFrozen(Math);`,
+  );
+  const ship = { run: () => 'shipped', effects: 'idempotent' };
+
+  it('the built-in objects are frozen, also after a crash, but not those of the test', async () => {
+    const test = { input: {}, calls: { ship }, crash: 0 };
+    expect((await testWorkflow(patching, { ...test, reuseContext: true })).value).toBe(true);
+    expect((await testWorkflow(patching, test)).value).toBe(false);
+    expect(Object.isFrozen(Object.prototype)).toBe(false);
+  });
+
+  it('a run that changes one fails with the name of the option', async () => {
+    const { error } = await testWorkflow(patching, {
+      input: { patches: true },
+      reuseContext: true,
+    });
+    expect(error?.message).toMatch(/last.*reuseContext freezes/);
+  });
+
+  it('a value that is not a boolean is refused', async () => {
+    await expect(testWorkflow(patching, { reuseContext: 'yes' })).rejects.toThrow('true or false');
+  });
+});
+
 describe('a workflow under test', () => {
   it('gets its input, fakes and signals, and reports its calls and logs', async () => {
     expect(await testWorkflow(order, { input, calls, signals })).toEqual({
