@@ -2,7 +2,7 @@
  * A pack stores consecutive events of one stream as one compressed row. It has the sequence and the hash of its last
  * event, and the hashes of the others follow from the chain. Readers therefore see the same events as without packs.
  */
-import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { LinkedRow } from './chain-verifier.ts';
 import { linkHash } from './hash-chain.ts';
 import { PACK_DICTIONARY } from './pack-dictionary.ts';
@@ -15,8 +15,15 @@ export const PACK_LENGTH = 32 * 1024;
 
 /** JSON escapes every line break. */
 const SEPARATOR = '\n';
-/** The default would allocate 16 KiB for each pack. */
-const CHUNK_BYTES = 2_048;
+/**
+ * Each pack sets up a new compressor, whose default tables and output buffer cost more than compressing an ordinary
+ * append does. The smaller ones make a pack 1 % larger.
+ */
+const COMPRESSION = {
+  dictionary: PACK_DICTIONARY,
+  chunkSize: 2_048,
+  params: { [constants.ZSTD_c_hashLog]: 11, [constants.ZSTD_c_chainLog]: 11 },
+};
 /** A damaged frame may claim any size. */
 const UNPACKED_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -43,8 +50,7 @@ export function pack(texts: readonly string[]): Uint8Array {
   const short = texts.map((text, at) =>
     positionOf && at > 0 ? replaceLast(text, positionOf(at), NEXT_POSITION) : text,
   );
-  const options = { dictionary: PACK_DICTIONARY, chunkSize: CHUNK_BYTES };
-  return zstdCompressSync(short.join(SEPARATOR), options);
+  return zstdCompressSync(short.join(SEPARATOR), COMPRESSION);
 }
 
 /** Returns the texts of a pack's events, or undefined if it cannot be decoded. */
