@@ -13,6 +13,7 @@ import type { RunEvent } from '../history/events.ts';
 import { packagesIn } from '../history/run-index-tables.ts';
 import { firstRow, type RunRow, rowChanges } from '../history/run-row.ts';
 import type { RunState, RunSummary } from '../history/run-summary.ts';
+import { FIRST_LABEL } from '../workflow/definition.ts';
 
 export interface CatalogRow extends RunRow {
   /** The number of events, and the time of the last. Together they tell whether a cached copy is current. */
@@ -70,6 +71,12 @@ export const decodeRow = (summary: Json): CatalogRow =>
   Object.fromEntries(
     FIELDS.map((field, at) => [field, (summary as readonly Json[])[at] ?? null]),
   ) as unknown as CatalogRow;
+
+const LABELS_AT = FIELDS.indexOf('labels');
+
+/** It may also be true for a run that has such text in the value of a label. */
+export const isContinuation = (summary: Json): boolean =>
+  String((summary as readonly Json[])[LABELS_AT]).includes(`"${FIRST_LABEL}=`);
 
 /** Returns a run as it appears in a list. */
 export const summaryOf = (runId: RunId, row: RunRow): RunSummary => ({

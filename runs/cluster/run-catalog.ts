@@ -25,7 +25,7 @@ import {
 } from '../history/run-conditions.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import { RunTable, runIdOf } from '../history/run-table.ts';
-import { type CatalogRow, decodeRow, FIELDS, summaryOf } from './catalog-row.ts';
+import { type CatalogRow, decodeRow, FIELDS, isContinuation, summaryOf } from './catalog-row.ts';
 
 /** Every index starts with the partition, so that loading one touches few pages, however many other runs there are. */
 const SCHEMA = `
@@ -96,6 +96,8 @@ export class RunCatalog extends RunTable implements Catalog {
   readonly #unwritten = new Map<string, Change>();
   #database: DatabaseSync;
   #held = '';
+  /** An unwritten change is a deletion, or belongs to a continuation. */
+  #mayChangeChains = false;
 
   constructor(parts: RunCatalogParts) {
     super(parts.timers);
@@ -207,6 +209,7 @@ export class RunCatalog extends RunTable implements Catalog {
 
   put(partition: number, run: string, summary: Json, segment: string | undefined): void {
     this.#unwritten.set(run, { partition, summary, segment });
+    this.#mayChangeChains ||= summary === null || isContinuation(summary);
     if (this.#unwritten.size >= UNWRITTEN_MAX) this.#transaction(() => undefined);
   }
 
@@ -257,10 +260,19 @@ export class RunCatalog extends RunTable implements Catalog {
     return statement;
   }
 
-  protected async query<Answer>(query: () => Answer): Promise<Result<Answer>> {
+  protected query<Answer>(query: () => Answer): Promise<Result<Answer>> {
+    return this.#query(query, this.#unwritten.size > 0);
+  }
+
+  /** Every start with an idempotency key looks for a chain, and would otherwise end the batch of changes. */
+  protected override queryChains<Answer>(query: () => Answer): Promise<Result<Answer>> {
+    return this.#query(query, this.#mayChangeChains);
+  }
+
+  async #query<Answer>(query: () => Answer, needsChanges: boolean): Promise<Result<Answer>> {
     const held = this.#parts.held();
     const isReady = this.#guarded(() => {
-      if (this.#unwritten.size > 0) this.#commit(() => undefined);
+      if (needsChanges) this.#commit(() => undefined);
       if (held.join() === this.#held) return true;
       this.#database.exec('DELETE FROM held');
       for (const [partition, isStaying] of held)
@@ -299,6 +311,7 @@ export class RunCatalog extends RunTable implements Catalog {
       else this.#insert(run, change);
     }
     this.#unwritten.clear();
+    this.#mayChangeChains = false;
     const result = work();
     this.#database.exec('COMMIT');
     return result;

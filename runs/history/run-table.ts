@@ -92,6 +92,11 @@ export abstract class RunTable {
   /** Runs a query once the table is up to date. */
   protected abstract query<Answer>(query: () => Answer): Promise<Result<Answer>>;
 
+  /** Runs a query that reads only continuations, once those are up to date. */
+  protected queryChains<Answer>(query: () => Answer): Promise<Result<Answer>> {
+    return this.query(query);
+  }
+
   /** Yields to the event loop during long work. */
   pause(): Promise<void> {
     return new Promise((go) => this.#timers.immediate(go));
@@ -127,7 +132,7 @@ export abstract class RunTable {
   async newestInChain(run: string): Promise<Result<RunSummary | undefined>> {
     const first = `coalesce((SELECT first_run FROM runs WHERE run = ?1 AND ${this.scope}), ?1)`;
     const select = `SELECT ${SUMMARY} FROM runs INDEXED BY chains WHERE first_run = ${first} AND continued IS NULL AND ${this.scope} ORDER BY started DESC LIMIT 1`;
-    return this.query(() => this.sql(select).get(run) as unknown as RunSummary | undefined);
+    return this.queryChains(() => this.sql(select).get(run) as unknown as RunSummary | undefined);
   }
 
   /** Returns the newest runs that a business key has started, without their continuations. */

@@ -193,3 +193,20 @@ it("follows a standalone node's journal, and matches only whole labels", async (
   index.drop(['second' as RunId]);
   expect(await states()).toEqual({ succeeded: 1 });
 });
+
+it('finds the newest continuation of a chain at once, and writes no batch of other changes for that', async () => {
+  const { catalog, put } = seeded();
+  const first = 'run-0123456789abcdef';
+  const newest = async () => valueIn(await catalog.newestInChain(first))?.runId;
+  const written = () => catalog.database.prepare('SELECT total_changes() AS count').get().count;
+  expect(await newest()).toBeUndefined();
+  const before = written();
+  put(10_000);
+  expect(await newest()).toBeUndefined();
+  expect(written()).toBe(before);
+
+  put(10_001, { labels: JSON.stringify([`skein/first=${first}`]) });
+  expect(await newest()).toBe('r10001');
+  put(10_001, null);
+  expect(await newest()).toBeUndefined();
+});
