@@ -1,11 +1,13 @@
 /** The sandbox call that loads a workflow's bundle into a frozen context and starts no run, and its result. */
 import Type from 'typebox';
 import {
+  CURRENT_BEHAVIOUR,
   checker,
   DEFAULT_TENANT,
   type Json,
   parseLeniently,
   type SkillPackage,
+  type WorkflowInput,
 } from '../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
 import type { RunRequest } from '../../sandbox/index.ts';
@@ -38,6 +40,15 @@ const GROUP = packageOf(
   '',
 );
 
+/** The first input sets the clock of the top level. No workflow has this name, so none starts. */
+const START = JSON.stringify({
+  kind: 'start',
+  workflow: '',
+  runId: 'run-0000000000000000',
+  input: null,
+  runtime: CURRENT_BEHAVIOUR.runtime,
+} satisfies WorkflowInput);
+
 const checkReports = checker(Type.Tuple([Type.Object({ status: Type.String() })]));
 const checkThrown = checker(
   Type.Object({
@@ -62,7 +73,7 @@ export async function loadRequestOf(skill: SkillPackage): Promise<DefinitionRequ
     instance: contentHash,
     member: 0,
     from: 0,
-    inputs: [],
+    inputs: [[0, START]],
     seed: [1, 2, 3, 4],
     recorded: 0,
     isReplay: false,

@@ -73,6 +73,14 @@ test.each([
   expect((await app.deployments.list()).map(({ name }) => name)).not.toContain('patching');
 });
 
+test('the check of a deploy gives the top level a clock, and starts no workflow', async () => {
+  const clock = `${WORKFLOW}const loadedAt = new Date().toISOString();
+console.log(loadedAt, Math.random());
+export default workflow('clock', async () => { throw new Error('started at ' + loadedAt); });`;
+  await app.deploy({ name: 'clock', files: { 'clock.ts': clock } }, { reuseContext: true });
+  await expect(resultOf('clock')).rejects.toThrow('started at');
+});
+
 test('an actor may change a built-in at its top level, because it shares no context', async () => {
   const tally = `${ACTOR}Array.prototype.last = () => 1;
 export const tally = defineDurableActor({ kind: 'tally', methods: { add: () => 1 } });`;
