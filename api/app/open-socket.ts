@@ -3,6 +3,7 @@ import type { Agent } from 'node:http';
 import type { WebSocket as TunnelledSocket } from 'ws';
 import { hasProxy, webSocketAgent } from '../../host/proxy-route.ts';
 import type { Connection } from '../client/connection.ts';
+import { type AbortableSocket, abortableSocket } from './abortable-socket.ts';
 import type { ReplicaSocket, SocketEvents } from './tools/replica-socket.ts';
 
 /** Opens a socket to a path of one of the connection's URLs. It reports no event before it has returned. */
@@ -11,6 +12,9 @@ export type OpenSocket = (
   path: string,
   events: SocketEvents & { readonly onError?: (error: Error) => void },
 ) => ReplicaSocket;
+
+/** How long a peer has to read the last messages, and to confirm that the socket is closed. */
+const CLOSE_MS = 2_000;
 
 export const addressOf = (base: string, path: string): string =>
   `${base.replace(/^http/i, 'ws')}${path}`;
@@ -25,7 +29,7 @@ export async function socketOpener(connection: Connection, key: string): Promise
   return (url, path, { onOpen, onMessage, onClose, onError = () => undefined }) => {
     const base = connection.baseOf(url);
     const address = addressOf(base, path);
-    let socket: WebSocket | TunnelledSocket | undefined;
+    let socket: AbortableSocket | TunnelledSocket | undefined;
     let isClosed = false;
     const open = (agent: Agent | undefined): void => {
       if (isClosed) return;
@@ -35,7 +39,7 @@ export async function socketOpener(connection: Connection, key: string): Promise
               'error',
               onError,
             )
-          : new WebSocket(address, { headers });
+          : abortableSocket(address, headers);
       socket.onopen = onOpen;
       socket.onmessage = ({ data }: { readonly data: unknown }) => onMessage(String(data));
       socket.onerror = onClose;
@@ -54,6 +58,7 @@ export async function socketOpener(connection: Connection, key: string): Promise
       close: () => {
         isClosed = true;
         socket?.close();
+        setTimeout(() => socket?.terminate(), CLOSE_MS).unref();
       },
     };
   };
