@@ -49,6 +49,8 @@ export interface Clearance {
   readonly decision: string;
   /** The audit record that the carrier must make durable before the effect. A repeated decision has none. */
   readonly record?: DecisionRecord | undefined;
+  /** Without a carrier, the effect waits for this. It settles when the audit log has written the record, or has failed to. */
+  readonly written?: Promise<unknown> | undefined;
 }
 
 /** An effect that follows a durable write. */
@@ -112,6 +114,8 @@ export class PolicyAgent {
   readonly #engine = new PolicyEngine();
   readonly #window = new AuditWindow();
   #confirmation: { readonly upTo: number; readonly isConfirmed: Promise<boolean> } | undefined;
+  /** The latest write of a record for `clear`. The earlier ones settle before it. */
+  #written: Promise<unknown> | undefined;
   #isFlushing = false;
   #inForce: PolicyInForce | undefined;
   #isFollowing = false;
@@ -177,9 +181,15 @@ export class PolicyAgent {
     if (!decision.allowed || decision.risk !== 'low') return undefined;
     const before = this.#window.firstRecords;
     const { records, more } = this.#addToWindow({ ...effect, decision, isEffect: true });
-    const isCarried = effect.carrier !== undefined && this.#window.firstRecords > before;
-    this.#send({ records: isCarried ? records.slice(0, -1) : records, more });
-    return { decision: decision.id, record: isCarried ? records.at(-1) : undefined };
+    const isFirst = this.#window.firstRecords > before;
+    if (effect.carrier !== undefined) {
+      this.#send({ records: isFirst ? records.slice(0, -1) : records, more });
+      return { decision: decision.id, record: isFirst ? records.at(-1) : undefined };
+    }
+    // The record nearly always shares the commit of the run's events. A busy node may begin that commit without it.
+    if (isFirst) this.#written = this.#system.ask(this.#audit, 'decisions', { records, more });
+    else this.#send({ records, more });
+    return { decision: decision.id, written: this.#written };
   }
 
   #addToWindow(fact: AuditFact): AuditBatch {

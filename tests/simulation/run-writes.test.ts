@@ -129,6 +129,29 @@ describe.each([
   });
 });
 
+it('holds the call of a standalone node back until its permit is on the disk, if that misses the write of the run', async () => {
+  const permitsAtCall = [];
+  let commits = [];
+  using _ = vi.spyOn(tools, 'next').mockImplementation((count) => {
+    permitsAtCall.push(toolPermitsIn(commits).length);
+    return count + 1;
+  });
+  await observe(1, async (app, seen) => {
+    ({ commits } = seen);
+    permitsAtCall.length = 0;
+    const { system } = seen.processes.at(-1).node;
+    for (const method of ['ask', 'tell']) {
+      const send = system[method].bind(system);
+      system[method] = (to, type, ...rest) =>
+        type === 'decisions'
+          ? new Promise((go) => system.timers.after(50, go)).then(() => send(to, type, ...rest))
+          : send(to, type, ...rest);
+    }
+    await runFlow(app, 'late');
+  });
+  expect(permitsAtCall[0]).toBe(1);
+});
+
 describe('the audit log of a cluster', () => {
   /** Kills the owner of a finished run, and returns the permits that the other nodes record afterwards. */
   const permitsAfterLoss = (isShipped) =>

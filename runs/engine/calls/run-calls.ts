@@ -268,6 +268,7 @@ export class RunCalls implements CallControl {
     const refused = await (hasSideEffects(call.skill)
       ? durableBeforeEffect(call, run.durable(), run.system.clock)
       : run.durable());
+    await call.clearance?.written;
     // The run may have stopped since the call was scheduled.
     return refused ?? (run.isOver ? RUN_STOPPED : undefined);
   }
