@@ -12,7 +12,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../host/index.ts';
-import { type RunSummary, UpgradeChecker } from '../../runs/index.ts';
+import { type RunRecording, type RunSummary, UpgradeChecker } from '../../runs/index.ts';
 import { type Sandbox, startSandbox } from '../../sandbox/index.ts';
 import { loadSkillPackage } from '../../skills/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
@@ -26,7 +26,7 @@ import {
   wrap,
 } from '../shared/output.ts';
 import { openRuns } from './open-runs.ts';
-import { recordingOn } from './replay.ts';
+import { builtAsFor, recordingOn } from './replay.ts';
 import { listed } from './replay-text.ts';
 import { type SelectionOptions, selectionOf } from './run-selection.ts';
 
@@ -51,7 +51,10 @@ export async function checkRunsCommand(file: string, options: SelectionOptions):
   if (!runs.ok) return reportError(runs.error, json);
   const sandbox = await startSandbox({ ports: realPorts, processes: realProcesses, warmHosts: 0 });
   if (!sandbox.ok) return reportError(sandbox.error, json);
-  const verdicts = await checkAll(runs.value, { code: code.value, sandbox: sandbox.value, data });
+  const builds = new Map([[file, Promise.resolve<Result<SkillPackage>>(code)]]);
+  const codeFor = (recording: RunRecording): Promise<Result<SkillPackage>> =>
+    builds.getOrInsertComputed(builtAsFor(recording, file), workflowIn);
+  const verdicts = await checkAll(runs.value, { codeFor, sandbox: sandbox.value, data });
   await sandbox.value.close();
   const refused = verdicts.flatMap(({ run, error }) => (error ? { run: run.runId, error } : []));
   if (json) printJson({ workflow: name, checked: verdicts.length, refused });
@@ -68,7 +71,7 @@ async function workflowIn(file: string): Promise<Result<SkillPackage>> {
 }
 
 interface CheckParts {
-  readonly code: SkillPackage;
+  readonly codeFor: (recording: RunRecording) => Promise<Result<SkillPackage>>;
   readonly sandbox: Sandbox;
   readonly data: string;
 }
@@ -80,9 +83,9 @@ async function checkAll(runs: readonly RunSummary[], parts: CheckParts): Promise
   let done = 0;
   let reportedMs = clock.monotonicMs();
   const lane = async (): Promise<void> => {
-    const checker = new UpgradeChecker(parts.sandbox, parts.code);
+    const checkers = new Map<SkillPackage, UpgradeChecker>();
     for (const [at, run] of queue) {
-      const checked = await checkRun(run, checker, parts.data);
+      const checked = await checkRun(run, checkers, parts);
       if (!checked.ok || checked.value)
         verdicts[at] = { run, error: checked.ok ? undefined : checked.error };
       done++;
@@ -90,7 +93,7 @@ async function checkAll(runs: readonly RunSummary[], parts: CheckParts): Promise
       reportedMs = clock.monotonicMs();
       printNote(`Checked ${done} of ${runs.length} runs.`);
     }
-    checker.close();
+    for (const checker of checkers.values()) checker.close();
   };
   await Promise.all(Array.from({ length: LANES }, lane));
   return verdicts.filter((verdict) => verdict !== undefined);
@@ -99,11 +102,17 @@ async function checkAll(runs: readonly RunSummary[], parts: CheckParts): Promise
 /** Returns false for a run that only calls the workflow, or that has finished since it was listed. */
 async function checkRun(
   { runId }: RunSummary,
-  checker: UpgradeChecker,
-  data: string,
+  checkers: Map<SkillPackage, UpgradeChecker>,
+  { data, codeFor, sandbox }: CheckParts,
 ): Promise<Result<boolean>> {
   const recording = await recordingOn(data, runId);
   if (!recording.ok) return recording;
+  const code = await codeFor(recording.value);
+  if (!code.ok) return code;
+  const checker = checkers.getOrInsertComputed(
+    code.value,
+    () => new UpgradeChecker(sandbox, code.value),
+  );
   if (!checker.concerns(recording.value)) return success(false);
   return (await checker.whyNot(recording.value)) ?? success(true);
 }

@@ -30,7 +30,12 @@ import {
   whyNotReplayable,
 } from '../../runs/index.ts';
 import { startSandbox } from '../../sandbox/index.ts';
-import { isActorFile, loadSkillPackage, splitDefinitionPath } from '../../skills/index.ts';
+import {
+  isActorFile,
+  loadSkillPackage,
+  splitDefinitionPath,
+  withReusedContext,
+} from '../../skills/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
 import { askUser } from '../shared/confirm.ts';
 import { writeNewJson } from '../shared/files.ts';
@@ -248,9 +253,16 @@ async function replacementSkill(
   return own.ok ? own : given;
 }
 
+/** The next version of a deployment usually keeps `reuseContext`, so new code for a run is built as its own was. */
+export const builtAsFor = ({ skills, workflow }: RunRecording, path: string): string =>
+  skills[workflow?.code ?? -1]?.manifest.workflow?.reuseContext && isActorFile(path)
+    ? withReusedContext(path)
+    : path;
+
 /** Fails like `loadSkillPackage`, or with ARGUMENT_INVALID if the run did not use the skill. */
-async function usedSkill({ skills }: RunRecording, folder: string): Promise<Result<SkillPackage>> {
-  const skill = await loadSkillPackage(folder);
+async function usedSkill(recording: RunRecording, path: string): Promise<Result<SkillPackage>> {
+  const { skills } = recording;
+  const skill = await loadSkillPackage(builtAsFor(recording, path));
   if (!skill.ok) return skill;
   const names = [...new Set(skills.map(({ manifest }) => manifest.name))];
   const { name: found } = skill.value.manifest;

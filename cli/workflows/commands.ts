@@ -109,6 +109,7 @@ export function addDeployments(parent: CliCommand, hidden = false): void {
       'report what deploying this folder or packed file would affect',
       oneValue,
     )
+    .option('--reuse-context', 'build the folder of --check with reuseContext')
     .option('--ramp <version>', 'give this version a share of the new work', oneValue)
     .option('--share <percent>', 'share for --ramp, such as 10%', share)
     .option('--promote <version>', 'make this version the current one', oneValue)
@@ -118,6 +119,7 @@ export function addDeployments(parent: CliCommand, hidden = false): void {
     .option('--unpin', 'let the connected replicas decide the current version again')
     .option('--remove', 'delete the deployment with all its versions')
     .onlyWith('--ramp', ['--share'])
+    .onlyWith('--check', ['--reuse-context'])
     .handle(async (options: DeploymentsOptions, name?: string) =>
       (await import('./deployments.ts')).deploymentsCommand(name, options),
     );

@@ -20,6 +20,7 @@ import { builtDeployment } from './built-deployment.ts';
 
 export interface ChangeFlags {
   readonly check?: string;
+  readonly reuseContext?: boolean;
   readonly ramp?: string;
   readonly share?: number;
   readonly promote?: string;
@@ -64,7 +65,7 @@ export async function changeDeployment(
       '--ramp, --promote or --withdraw',
     );
   if (action === undefined) return success(undefined);
-  if (flags.check !== undefined) return check(target, flags.check);
+  if (flags.check !== undefined) return check(target, flags.check, flags.reuseContext);
   const { data, path, name } = target;
   if (name === undefined) return invalid(`--${action}`, 'no name', 'the name of a deployment');
   const version = (rolledOut ?? flags.pin)?.trim().replace(`${name}@`, '') ?? null;
@@ -114,7 +115,7 @@ async function rollOut(
   return success({ answer: changed.value, summary, isDryRun: dryRun });
 }
 
-function check(target: Target, source: string): Promise<Result<Change>> {
+function check(target: Target, source: string, reuseContext?: boolean): Promise<Result<Change>> {
   return resultOf(async () => {
     const { data, path } = target;
     const stored = valueIn(
@@ -124,13 +125,19 @@ function check(target: Target, source: string): Promise<Result<Change>> {
         isClusterWide: true,
       }),
     );
-    const built = valueIn(await builtDeployment(source, '--check'));
+    const built = valueIn(await builtDeployment(source, '--check', { reuseContext }));
     const name = target.name ?? built.name;
-    const answer = valueIn(await deploy(target, { ...built, name, dryRun: true }));
-    const current = stored.find((each) => each.name === name)?.current;
+    const request = { ...built, name, reuseContext: reuseContext ?? built.reuseContext };
+    const answer = valueIn(await deploy(target, { ...request, dryRun: true }));
+    const { current, versions = [] } = stored.find((each) => each.name === name) ?? {};
+    const isReused = versions.find(({ version }) => version === current)?.reuseContext;
+    const hint =
+      isReused && !request.reuseContext
+        ? ' That one has reuseContext, and the checked one does not; --reuse-context checks it with the option.'
+        : '';
     const checked = formatDeployment(answer);
     const summary = current
-      ? `Checked ${checked} against the current version, ${current}.`
+      ? `Checked ${checked} against the current version, ${current}.${hint}`
       : `${checked} would be a new deployment, because the tenant has none named ${name}.`;
     return { answer, summary, isDryRun: true };
   });

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { connect } from '../../../entry/app.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { FULL } from '../../support/tiers.ts';
+import { until } from '../../support/until.ts';
 import { ACTOR, folderWith, removeFolders, WORKFLOW } from './shop.ts';
 
 /** The workflow reports whether its context was frozen before and after a signal, which it awaits on request. */
@@ -134,6 +135,29 @@ test(
     expect(await resultOf('fourth')).toEqual(SHARED);
   },
 );
+
+test('the checks before a deploy build new code with the option', FULL, async () => {
+  const files = filesOf('checked');
+  const patching = files['checked.ts'].replace("order === 'patch'", 'true');
+  const [same, patched] = [files, { 'checked.ts': patching }].map((each) => folderWith(each));
+  await skein('deploy', same, '--name', 'checked', '--reuse-context');
+  const run = await app.start('checked', 'wait');
+  await until('the run waits', async () => (await run.status()).state === 'waiting');
+  const command = (...args) => skeinInProcess(args, dataDir);
+  expect(await command('runs', 'check', join(same, 'checked.ts'))).toMatchObject({ code: 0 });
+  const refused = await command('runs', 'check', join(patched, 'checked.ts'));
+  expect(refused).toMatchObject({ code: 1, stdout: expect.stringContaining('0 of 1') });
+  await run.signal('go');
+  await run.result();
+  const replayed = await command('replay', run.id, '--with', join(same, 'checked.ts'));
+  expect(replayed).toMatchObject({ code: 0, stdout: expect.stringContaining('same') });
+
+  const { current } = (await app.deployments.list()).find(({ name }) => name === 'checked');
+  const check = async (...more) =>
+    (await skein('deployments', 'checked', '--check', same, ...more)).stdout.replace(/\s+/g, ' ');
+  expect(await check('--reuse-context')).toContain(`Checked checked@${current} against`);
+  expect(await check()).toContain('--reuse-context checks it with the option');
+});
 
 test('a deployment without workflows refuses the option', FULL, async () => {
   const cart = `${ACTOR}export const cart = defineDurableActor({ kind: 'cart', methods: { add: () => 1 } });`;
