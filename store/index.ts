@@ -52,6 +52,7 @@ export {
 export { DEFAULT_REPLICAS, findStream, isNoStorage } from './jetstream/streams.ts';
 export { describeUnsafeServers } from './jetstream/unsafe-servers.ts';
 export { WRITE_IN_FLIGHT } from './jetstream/write-errors.ts';
+export { BusyFollower } from './journal/busy-follower.ts';
 export type { Damage } from './journal/chain-verifier.ts';
 export type { JournalReader } from './journal/durable-journal.ts';
 export { durableJournal } from './journal/durable-journal.ts';

@@ -14,7 +14,7 @@ import {
   success,
   type Timers,
 } from '../../contracts/index.ts';
-import { type JournalReader, openView, unavailable } from '../../store/index.ts';
+import { BusyFollower, type JournalReader, openView, unavailable } from '../../store/index.ts';
 import { ENDED, OPEN } from './run-conditions.ts';
 import { INDEXED_TEXTS, indexEvent, VIEW } from './run-index-tables.ts';
 import { MOVED } from './run-row.ts';
@@ -35,6 +35,7 @@ export class RunIndex extends RunTable {
   protected readonly scope = `state <> '${MOVED}'`;
   #database: DatabaseSync;
   readonly #journal: JournalReader;
+  readonly #follower: BusyFollower;
   readonly #statements = new Map<string, StatementSync>();
   #following: Promise<Result<void>> | undefined;
   #followingNext: Promise<Result<void>> | undefined;
@@ -47,9 +48,10 @@ export class RunIndex extends RunTable {
   }
 
   /** Without `file`, the index is kept in memory. */
-  constructor(journal: JournalReader, timers: Pick<Timers, 'immediate'>, file?: string) {
+  constructor(journal: JournalReader, timers: Timers, file?: string) {
     super(timers);
     this.#journal = journal;
+    this.#follower = new BusyFollower(timers, () => this.#follow());
     this.#database = openView(file, VIEW);
   }
 
@@ -169,6 +171,7 @@ export class RunIndex extends RunTable {
   }
 
   close(): void {
+    this.#follower.close();
     this.#database.close();
   }
 
@@ -215,6 +218,7 @@ export class RunIndex extends RunTable {
 
   async #catchUp(): Promise<Result<void>> {
     this.#indexedUpTo ??= await this.#checkpoint();
+    const startSequence = this.#indexedUpTo;
     for (let pages = 0; ; pages++) {
       // Several pages share a transaction, because they tend to update the same rows.
       if (pages % PAGES_TOGETHER === 0) this.#database.exec('BEGIN');
@@ -230,6 +234,7 @@ export class RunIndex extends RunTable {
       else if (!page.ok && !isOver)
         this.#indexedUpTo = (page.error.details as { readonly sequence: number }).sequence;
       if (isOver || (pages + 1) % PAGES_TOGETHER === 0) this.#database.exec('COMMIT');
+      if (isOver) this.#follower.noteRead(this.#indexedUpTo - startSequence);
       if (isOver) return page.ok ? success(undefined) : page;
       // A long catch-up must not block the node.
       if (this.#indexedUpTo - fromSequence >= PAGE) await this.pause();

@@ -8,11 +8,11 @@ import {
   positionAfter,
   type RecordedEvent,
   type SkeinError,
-  type TimerHandle,
   type Timers,
   valueIn,
 } from '../../contracts/index.ts';
 import { METERED_TEXTS, meteredIn, type RunTable } from '../../runs/index.ts';
+import { BusyFollower } from '../../store/index.ts';
 
 export interface JournalMeterParts {
   readonly node: string;
@@ -28,9 +28,6 @@ const CURSOR = ['usage', 'cursor'] as const;
 const RUNS = 'run/';
 /** The events that are read between two turns of the event loop. */
 const PAGE = 500;
-/** While a read finds this many events, the next one follows after this time instead of waiting for a batch. */
-const BUSY_EVENTS = 500;
-const BUSY_READ_MS = 1_000;
 const ENTRIES_MAX = 20_000;
 const TENANTS_MAX = 10_000;
 
@@ -41,10 +38,11 @@ export class JournalMeter {
   #cursor: Cursor | undefined;
   readonly #entries: MeterEntry[] = [];
   #reading: Promise<unknown> = Promise.resolve();
-  #timer: TimerHandle | undefined;
+  readonly #follower: BusyFollower;
 
   constructor(parts: JournalMeterParts) {
     this.#parts = parts;
+    this.#follower = new BusyFollower(parts.timers, () => this.#read());
   }
 
   /** Calls must not overlap with each other or with `confirm`. */
@@ -67,20 +65,12 @@ export class JournalMeter {
       const { sequence } = this.#cursor;
       while (this.#entries.length < ENTRIES_MAX && (await this.#readPage(this.#cursor)))
         await new Promise<void>((resolve) => void timers.immediate(resolve));
-      if (this.#cursor.sequence - sequence >= BUSY_EVENTS) this.#readSoon();
+      this.#follower.noteRead(this.#cursor.sequence - sequence);
       return { cursor: { ...this.#cursor }, count: this.#entries.length };
     });
     // The next batch reports a failure that lasts.
     this.#reading = read.catch(() => undefined);
     return read;
-  }
-
-  /** The journal keeps its latest events in memory for a few seconds, and older ones must be decompressed and verified. */
-  #readSoon(): void {
-    this.#timer ??= this.#parts.timers.after(BUSY_READ_MS, () => {
-      this.#timer = undefined;
-      void this.#read();
-    });
   }
 
   /** A journal that has been replaced is read from its start. The ledger recognises old entries by their positions. */

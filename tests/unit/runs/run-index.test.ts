@@ -11,6 +11,7 @@ import { RunIndex } from '../../../runs/history/run-index.ts';
 import type { RunFilter, RunSummary } from '../../../runs/history/run-summary.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { runOn } from '../../support/virtual-run.ts';
 
 it('answers queries while its file is not writable, as on a full disk', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skein-index-'));
@@ -144,4 +145,27 @@ it('reads a page as a range of an index, without sorting', async () => {
     expect(plan).not.toContain('TEMP B-TREE');
   }
   prepare.mockRestore();
+});
+
+it('follows a busy journal without a query, until it is quiet or the index is closed', async () => {
+  const time = simulatedTime();
+  const journal = memoryJournal(time);
+  const follow = vi.spyOn(journal, 'follow');
+  const index = new RunIndex(journal, time.timers);
+  const writeAndQuery = async () => {
+    const events = Array.from({ length: 500 }, () => ({ type: 'noted', body: null }));
+    valueIn(await journal.append('other', events));
+    await runOn(time, index.unfinished());
+  };
+  const readsDuring = async (ms: number) => {
+    follow.mockClear();
+    await time.advance(ms);
+    return follow.mock.calls.length;
+  };
+  await writeAndQuery();
+  expect(await readsDuring(1_500)).toBeGreaterThan(0);
+  expect(await readsDuring(60_000)).toBe(0);
+  await writeAndQuery();
+  index.close();
+  expect(await readsDuring(60_000)).toBe(0);
 });

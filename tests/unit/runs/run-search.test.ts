@@ -176,7 +176,7 @@ it('yields to the event loop during a first count, and reads nothing for a repea
 
 it("follows a standalone node's journal, and matches only whole labels", async () => {
   const journal = memoryJournal(simulatedTime());
-  const index = new RunIndex(journal, timers);
+  const index = new RunIndex(journal, { ...timers, after: simulatedTime().timers.after });
   const begin = async (run: string, labels: Record<string, string>) => {
     const body = { correlationId: run, tenant: 't', node: 'n', plan: 'p', skills: [], labels };
     valueIn(await journal.append(`run/${run}`, [{ type: 'run.started', body }]));
