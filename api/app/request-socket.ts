@@ -24,8 +24,11 @@ export interface SocketCall {
   readonly run?: string | undefined;
 }
 
+/** Stands for a response that the gateway sends only by HTTP. */
+export const TOO_LARGE = Symbol('too large');
+
 export interface SocketAnswer {
-  /** Resolves to the JSON of the response. Rejects with a `SkeinHttpError`, or if the socket closes. */
+  /** Resolves to the JSON of the response, or to `TOO_LARGE`. Rejects with a `SkeinHttpError`, or if the socket closes. */
   readonly body: Promise<unknown>;
   /** Ends the request on the gateway. `body` then never settles. */
   readonly cancel: () => void;
@@ -161,6 +164,7 @@ export class RequestSocket {
     const call = this.#calls.get(id);
     this.#calls.delete(id);
     if ('problem' in message) call?.reject(new SkeinHttpError(message.problem));
+    else if ('isTooLarge' in message) call?.resolve(TOO_LARGE);
     else if ('body' in message) {
       if (message.isOpen)
         call?.onOutput?.(new Promise((end) => this.#outputs.set(id, { run: call.run, end })));

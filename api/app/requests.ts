@@ -7,7 +7,7 @@ import { keyHeader, traceHeaders } from '../client/request-parts.ts';
 import type { Permit } from '../client/request-queue.ts';
 import { abortAfter, backoffMs } from '../client/waiting.ts';
 import type { NodeSockets, RunAddress } from './node-sockets.ts';
-import { SOCKET_BODY_LENGTH_MAX, type SocketCall } from './request-socket.ts';
+import { SOCKET_BODY_LENGTH_MAX, type SocketCall, TOO_LARGE } from './request-socket.ts';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 /** A node that is silent for this long is left for the next. The limit doubles for a slow request. */
@@ -124,7 +124,7 @@ export class Requests {
         url,
         answer: sent,
         cancel,
-      } = (isFirst && this.#sendOnSocket(request, body, headers)) ||
+      } = (isFirst && this.#sendOnSocket(request, body, headers, signal)) ||
       this.#sendByHttp({ path, body, headers, signal });
       try {
         const limitMs = holdMs + Math.min(attemptMs, Math.max(FIRST_ATTEMPT_MS, leftMs()));
@@ -168,8 +168,7 @@ export class Requests {
     }
   }
 
-  #sendByHttp(request: HttpRequest): Sent {
-    const { url } = this.#connection;
+  #sendByHttp(request: HttpRequest, url = this.#connection.url): Sent {
     return { url, answer: this.#connection.sendTo(url, this.#key, request).then(jsonOf) };
   }
 
@@ -177,6 +176,7 @@ export class Requests {
     { path, onSocket }: AppRequest,
     body: string | undefined,
     given: SocketCall['headers'],
+    signal: AbortSignal,
   ): Sent | undefined {
     if (!onSocket || (body?.length ?? 0) > SOCKET_BODY_LENGTH_MAX) return undefined;
     const { tenant, url: usualUrl } = this.#connection;
@@ -195,7 +195,11 @@ export class Requests {
       answerIfMoved,
       run: chosen.run,
     });
-    return { url: chosen.url, answer: sent.body, cancel: sent.cancel };
+    const { url } = chosen;
+    const answer = sent.body.then((json) =>
+      json === TOO_LARGE ? this.#sendByHttp({ path, headers: given, signal }, url).answer : json,
+    );
+    return { url, answer, cancel: sent.cancel };
   }
 
   #failed(permit: Permit, url: string, error: SkeinHttpError): SkeinHttpError {

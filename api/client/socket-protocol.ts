@@ -48,5 +48,7 @@ export type SocketMessage =
   /** With `isOpen`, a last message for the request follows. */
   | { readonly id: number; readonly body: unknown; readonly isOpen?: true }
   | { readonly id: number; readonly problem: ProblemFields & { readonly retryAfterMs?: number } }
+  /** The response to a GET exceeds a frame, so the client must repeat the request by HTTP. */
+  | { readonly id: number; readonly isTooLarge: true }
   /** It has no `output` if the client must ask for the result. */
   | { readonly id: number; readonly output?: unknown };

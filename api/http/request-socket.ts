@@ -125,7 +125,8 @@ class RequestSocket {
       headers: { ...headers, authorization, 'sec-websocket-protocol': offers },
       body: at < 0 ? undefined : line.slice(at + 1),
       wantsOutput,
-      send: (message, onWritten) => this.#send(message, onWritten),
+      send: (message, onWritten) =>
+        this.#send(at < 0 ? readLineOf(id, message) : JSON.stringify(message), onWritten),
     });
     this.#open.set(id, request);
     request.once('close', () => this.#open.delete(id));
@@ -136,9 +137,8 @@ class RequestSocket {
     this.#peer.client.close(POLICY_VIOLATION, reason);
   }
 
-  #send(message: SocketMessage, onWritten?: () => void): void {
-    if (this.#lines.push(JSON.stringify(message)) === 1)
-      this.#parts.ports.timers.immediate(() => this.#flush());
+  #send(line: string, onWritten?: () => void): void {
+    if (this.#lines.push(line) === 1) this.#parts.ports.timers.immediate(() => this.#flush());
     if (onWritten) this.#onWritten.push(onWritten);
   }
 
@@ -165,15 +165,22 @@ class RequestSocket {
       count: each.count,
       owned: each.owned,
     }));
-    const listing = { nodes, tenant, ...(isLimited && { limitsRuns: isLimited }) };
+    const listing: SocketMessage = { nodes, tenant, ...(isLimited && { limitsRuns: isLimited }) };
     const [text, atMs] = [JSON.stringify(listing), ports.clock.monotonicMs()];
     const isDue = atMs - this.#listed.atMs >= REQUEST_SOCKET.heartbeatMs - NODES_MS;
     if ((text !== this.#listed.text || isDue) && !socket.writableNeedDrain) {
       this.#listed = { text, atMs };
-      this.#send(listing);
+      this.#send(text);
     }
     this.#timer = ports.timers.after(NODES_MS, () => void this.#listNodes());
   }
+}
+
+/** A large result would delay every other response on the socket, and several could exceed the client's limit for a frame. */
+function readLineOf(id: number, message: SocketMessage): string {
+  const line = JSON.stringify(message);
+  if (line.length <= REQUEST_SOCKET.frameBytes) return line;
+  return JSON.stringify({ id, isTooLarge: true } satisfies SocketMessage);
 }
 
 function headIn(text: string): RequestHead | undefined {

@@ -112,6 +112,16 @@ describe('an application', () => {
     expect(await (await app.start('flow', { value })).result()).toBe(value);
   });
 
+  it('gets an output that exceeds a frame by HTTP, so that it delays no other request', async () => {
+    const run = await app.start('flow', { length: 2_000_000 });
+    const { ask } = await open(APP_KEY);
+    expect(Object.keys(await ask(`/v1/runs/${run.id}/result?waitMs=60000`))).toEqual([
+      'id',
+      'isTooLarge',
+    ]);
+    expect(await run.result()).toBe('x'.repeat(2_000_000));
+  });
+
   it('can abort the wait for an output', async () => {
     const run = await app.start('flow', { waits: true, value: 3 });
     const timeout = new AbortController();
