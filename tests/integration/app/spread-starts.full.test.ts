@@ -33,16 +33,18 @@ withNats.describe('simultaneous starts of one application', () => {
 
   async function expectOneRun(client): Promise<void> {
     using send = vi.spyOn(WebSocket.prototype, 'send');
+    // A start that the quota refuses is retried by HTTP. This response ends it there.
+    const problem = { code: 'RETRIED', status: 409, title: '', detail: '', retryable: false };
+    using _ = vi
+      .spyOn(globalThis, 'fetch')
+      .mockImplementation(async () => Response.json(problem, { status: 409 }));
     const starts = Array.from({ length: 16 }, (_, at) =>
       client.start('wait', null, { id: `run ${at}` }).then(
         () => 'started',
         ({ code }) => code,
       ),
     );
-    expect((await Promise.all(starts)).sort()).toEqual([
-      ...Array(15).fill('QUOTA_EXCEEDED'),
-      'started',
-    ]);
+    expect((await Promise.all(starts)).sort()).toEqual([...Array(15).fill('RETRIED'), 'started']);
     // Two gateways would exceed the quota only if their checks overlapped.
     const { calls, contexts } = send.mock;
     const used = contexts.filter((_, at) => calls[at][0].includes('"/v1/runs"'));
@@ -50,12 +52,12 @@ withNats.describe('simultaneous starts of one application', () => {
   }
 
   it('do not exceed the quota of its own tenant', async () => {
-    await using app = await connect({ url, key: APP_KEY, workflows: files.folder, timeoutMs: 900 });
+    await using app = await connect({ url, key: APP_KEY, workflows: files.folder });
     await expectOneRun(app);
   });
 
   it('do not exceed the quota of a tenant for which it acts', async () => {
-    await using app = await connect({ url, key: 'free', workflows: files.folder, timeoutMs: 900 });
+    await using app = await connect({ url, key: 'free', workflows: files.folder });
     await app.tenant('acme').deploy({ name: 'waits', files: { 'wait.ts': WAIT } });
     await expectOneRun(app.tenant('acme'));
   });
