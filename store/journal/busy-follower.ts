@@ -7,6 +7,7 @@ import type { TimerHandle, Timers } from '../../contracts/index.ts';
 const BUSY_EVENTS = 500;
 const BUSY_READ_MS = 1_000;
 
+/** Calls `read` soon after each read that has found many events. */
 export class BusyFollower {
   readonly #timers: Pick<Timers, 'after'>;
   readonly #read: () => unknown;

@@ -162,6 +162,8 @@ const EXECUTES_TEXT: readonly Rule[] = [
         'runs the shipped examples and `create-skein`, for the user’s own command',
       'host/run-program.ts':
         'runs an author’s compiler and tests for `skein skills`, and `tsc` to type-check submitted code',
+      'host/socket-channel.ts':
+        'imports only the type of a child that `host/processes.ts` has started',
       'host/processes.ts':
         'starts sandbox hosts (sandbox/confinement/launch.ts), nodes (node-settings.ts) and nats-server',
     },
