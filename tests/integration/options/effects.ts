@@ -37,7 +37,8 @@ export async function hasEffect(
   throw new Error(`Two equal executions differ:\n${seen[0]}\n${seen[2]}`);
 }
 
-const QUESTIONS = /^\/v1\/(queries|actor-queries|jobs\/(list|report|results)|tenant-access|tools)/;
+const QUESTIONS =
+  /^\/v1\/(queries|actor-queries|jobs\/(list|report|results)|tenant-access|tools|run-owners)/;
 const isQuestion = (path: string, body): boolean =>
   QUESTIONS.test(path) || /^(list|get)/.test(body?.kind) || body?.dryRun === true;
 
