@@ -2,7 +2,8 @@
 
 import type { ErasureReport } from '../../contracts/tenants/erasure.ts';
 import { followProgress } from './progress.ts';
-import { newIdempotencyKey, type Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
+import { newIdempotencyKey } from './start-keys.ts';
 
 /** One run by its ID, or the runs with a label such as `customer=ada`. */
 export type RunsToErase =

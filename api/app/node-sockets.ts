@@ -2,6 +2,7 @@
 import { partitionOf, runIdForKey } from '../../contracts/runs/run-address.ts';
 import { pause } from '../client/waiting.ts';
 import { RequestSocket } from './request-socket.ts';
+import { StartKeys } from './start-keys.ts';
 import type { ReplicaSocket, SocketEvents } from './tools/replica-socket.ts';
 
 /** Names the run of a request by its ID, or by the idempotency key from which that follows. */
@@ -31,6 +32,7 @@ export class NodeSockets {
   /** For each partition, the sockets whose gateways list it, in the order in which they first did. */
   #claims: readonly (readonly ChosenSocket[])[] = [];
   #ownTenant = '';
+  #keys: { readonly nodes: string; readonly keys: StartKeys | undefined } | undefined;
 
   constructor(
     urls: readonly string[],
@@ -90,6 +92,11 @@ export class NodeSockets {
     );
   }
 
+  /** Returns undefined if a tenant's starts should have plain random keys. */
+  keysFor(tenant = this.#ownTenant): StartKeys | undefined {
+    return tenant === this.#ownTenant ? this.#keys?.keys : undefined;
+  }
+
   close(): void {
     for (const { socket } of this.#sockets) socket.close();
   }
@@ -113,6 +120,11 @@ export class NodeSockets {
       const kept = this.#claims[partition]?.filter((each) => now.includes(each)) ?? [];
       return [...new Set([...kept, ...now])];
     });
+    const listed = [...new Map(counts.map((each) => [each.node, each])).values()];
+    // Gateways repeat their lists as heartbeats.
+    const nodes = JSON.stringify(listed);
+    if (nodes !== this.#keys?.nodes)
+      this.#keys = { nodes, keys: StartKeys.of(this.#ownTenant, listed) };
     for (const { socket } of this.#sockets)
       socket.endWaits((run) => (this.#ownerOf(run)?.socket ?? socket) !== socket);
     this.#oneSettled.abort();

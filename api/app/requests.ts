@@ -8,6 +8,7 @@ import type { Permit } from '../client/request-queue.ts';
 import { abortAfter, backoffMs } from '../client/waiting.ts';
 import type { NodeSockets, RunAddress } from './node-sockets.ts';
 import { SOCKET_BODY_LENGTH_MAX, type SocketCall, TOO_LARGE } from './request-socket.ts';
+import { newIdempotencyKey } from './start-keys.ts';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 /** A node that is silent for this long is left for the next. The limit doubles for a slow request. */
@@ -54,8 +55,6 @@ export const appClosed = (): SkeinHttpError =>
     retryable: false,
   });
 
-export const newIdempotencyKey = (): string => `auto-${crypto.randomUUID()}`;
-
 export class Requests {
   readonly timeoutMs: number;
   readonly #connection: Connection;
@@ -84,6 +83,11 @@ export class Requests {
     return (await this.track(
       inEmptyContext(() => this.#repeat({ ...request, headers })),
     )) as Answer;
+  }
+
+  /** Returns the idempotency key for a start that has no ID. */
+  newStartKey(): string {
+    return this.#sockets()?.keysFor(this.#connection.tenant)?.next() ?? newIdempotencyKey();
   }
 
   /** Makes `close` wait for a call. */

@@ -12,7 +12,8 @@ import type { RunStatisticsView } from '../http/run-search.ts';
 import type { ListedRunView } from '../http/run-views.ts';
 import { checkFields, checkText, shown } from './options.ts';
 import { followProgress, type ProgressOptions } from './progress.ts';
-import { newIdempotencyKey, type Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
+import { newIdempotencyKey } from './start-keys.ts';
 import { encodeArgument, encodeTime } from './values.ts';
 
 /** Selects runs. A run must match every field that is set. */

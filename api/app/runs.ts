@@ -10,14 +10,15 @@ import { chatResponse, nothingToResume } from './chat-response.ts';
 import { EarlyResult } from './early-result.ts';
 import { checkFields, checkText, shown } from './options.ts';
 import type { Publication } from './publication.ts';
-import { type AppRequest, newIdempotencyKey, type Requests } from './requests.ts';
+import type { AppRequest, Requests } from './requests.ts';
 import { isRunId, Results } from './results.ts';
+import { newIdempotencyKey } from './start-keys.ts';
 import type { Streams } from './streams.ts';
 import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
 import { isNotDeployed } from './upload.ts';
 import { decodeValue, encodeArgument, encodeTime, ownErrorOf } from './values.ts';
 
-type RunRequests = Pick<Requests, 'send' | 'timeoutMs' | 'close'>;
+type RunRequests = Pick<Requests, 'send' | 'newStartKey' | 'timeoutMs' | 'close'>;
 type RunStreams = Pick<Streams, 'read' | 'close'>;
 
 /** An update that takes longer is sent again under its key, so that a silent node is noticed. */
@@ -62,7 +63,7 @@ export class AppRuns {
       // An instrumented HTTP client adds the header itself, and two of them would be invalid.
       trace: activeTrace(),
     };
-    const idempotencyKey = id === undefined ? newIdempotencyKey() : undefined;
+    const idempotencyKey = id === undefined ? this.#requests.newStartKey() : undefined;
     const early = new EarlyResult();
     const runKey = id ?? idempotencyKey;
     // The run of a business key may exist already, under any ID.

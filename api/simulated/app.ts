@@ -3,6 +3,7 @@
 import type { ActorCallOptions } from '../../entry/actor.ts';
 import type { AppRequest } from '../app/requests.ts';
 import { AppRuns } from '../app/runs.ts';
+import { newIdempotencyKey } from '../app/start-keys.ts';
 import { triggersApi } from '../app/triggers.ts';
 import type { TenantClient } from '../app/types.ts';
 import { actorClientOf } from '../client/actor-client.ts';
@@ -32,6 +33,7 @@ export function simulatedApp(parts: SimulatedAppParts): SimulatedApp {
   const requests = {
     timeoutMs: TIMEOUT_MS,
     send: async <T>(request: AppRequest) => gateway.send(request).finally(onAnswer) as Promise<T>,
+    newStartKey: newIdempotencyKey,
     close: done,
   };
   const publication = { deployment: async () => deployment, redeploy: done, close: done };
