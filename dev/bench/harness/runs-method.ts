@@ -21,7 +21,8 @@ The rows that begin with a workload and a colon count whole runs. A deployed wor
 handler through three closures. No two values are equal, a row has about 90 bytes of JSON, and the rows differ only in their IDs, so they
 compress well. With zod, both check the input against a schema. Memory is the PSS of all processes, including the client. On three nodes, an
 application connects by HTTP to \`skein up --nodes 3\` with three NATS servers, or the client calls one of three Restate servers. A write then
-reaches two of them, and all processes share the machine's cores.
+reaches two of them, and all processes share the machine's cores. Restate does the same work for the rows that differ only in how
+Skein is used, so those rows may share its samples.
 
 In the rows "connected", an application starts a workflow of three tool calls with \`skein/app\` and awaits its result. It connects to
 \`skein up\` on the same machine, and its baseline has \`dataDir\` instead. Both use the packed package, and start their runs by HTTP.
