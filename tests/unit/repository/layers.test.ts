@@ -50,6 +50,7 @@ const DIRECT_IMPORTS = new Set([
   'api/app/publication.ts > host/async-context.ts',
   'api/app/open-socket.ts > host/proxy-route.ts',
   'api/app/node-sockets.ts > contracts/runs/run-address.ts',
+  'api/app/start-keys.ts > contracts/runs/run-address.ts',
   'api/app/tools/replica-shards.ts > contracts/interfaces/ports.ts',
   'api/app/tools/replica-shards.ts > contracts/runs/tool-protocol.ts',
   'api/app/tools/serve-tools.ts > host/proxy-route.ts',
