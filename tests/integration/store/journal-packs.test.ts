@@ -114,16 +114,18 @@ it('leaves the file to the previous release until packs are allowed', async () =
 
 it('leaves nothing of a deleted stream in the file', async () => {
   const file = newFile();
-  const found = () => searchFolder(path.dirname(file), ['MARKER']).map((hit) => hit.split(' ')[0]);
+  // Compressed bytes can hold a part of a word, so the streams share none.
+  const found = (word) => searchFolder(path.dirname(file), [word]).map((hit) => hit.split(' ')[0]);
   let journal = await open(file);
   valueIn(await journal.append('run/a', notes(3, `MARKER-erased ${'MARKER '.repeat(40)}`)));
-  valueIn(await journal.append('run/b', notes(3, 'MARKER-kept')));
+  valueIn(await journal.append('run/b', notes(3, 'KEPT-note')));
   await journal.close();
-  expect(found()).toEqual(expect.arrayContaining(['MARKER-erased', 'MARKER-kept']));
+  expect(found('MARKER')).toContain('MARKER-erased');
   journal = await open(file);
   valueIn(await journal.forget(['run/a']));
   await journal.close();
-  expect(found()).toEqual(['MARKER-kept']);
+  expect(found('MARKER')).toEqual([]);
+  expect(found('KEPT')).toContain('KEPT-note');
 });
 
 describe('a damaged pack', () => {

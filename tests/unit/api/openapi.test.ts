@@ -23,7 +23,7 @@ it('describes exactly the routes that the server has, except HEAD and the files 
   const context = { dataDir: `${ROOT}no-such-folder`, version: '1', onTrouble: () => undefined };
   const mounted = extensions.flatMap((extension) => extension.mount?.(context) ?? []);
   const router = createRouter({ context, ports: realPorts, extensions, mounted });
-  const sockets = socketRoutesOf(context.node, realPorts, mounted);
+  const sockets = socketRoutesOf({ ports: realPorts }, mounted);
   const served = [...router.routes, ...sockets.map(({ path }) => ({ method: 'GET', path }))]
     .filter(({ method, path }) => method !== 'HEAD' && !CONSOLE_PATHS.includes(path))
     .map(({ method, path }) => `${method} ${path}`);
