@@ -3,6 +3,8 @@
  * virtual actors of packages.
  */
 
+export type { CallExecutor } from './affinity/call-executor.ts';
+export { type AffinityStatus, TenantAffinity } from './affinity/tenant-affinity.ts';
 export type {
   DelegationGuard,
   DelegationGuards,

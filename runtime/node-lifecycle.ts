@@ -262,6 +262,7 @@ export class NodeLifecycle {
       format: () => opened.stores.activeFormat?.(),
       isAlone: parts.membership === undefined,
       halted: parts.services.halts.judge,
+      affinity: parts.affinity,
       terms: termsOfActors(effects.tenants, options, () => rules.hasFile),
     });
     parts.actors = actors;

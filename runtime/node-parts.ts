@@ -1,7 +1,12 @@
 /** Wires the parts of a node together. They do nothing until `NodeLifecycle.start`. */
 
 import { join } from 'node:path';
-import { type RunMessage, VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
+import {
+  type RunMessage,
+  type TenantAffinity,
+  VERIFIER_WORKER,
+  verifierActor,
+} from '../actors/index.ts';
 import type { MemberReport, NameRegistry } from '../cluster/index.ts';
 import { isFailureNotice, isInCluster } from '../cluster/index.ts';
 import {
@@ -39,6 +44,7 @@ import {
 } from '../runs/index.ts';
 import { Contents } from '../store/index.ts';
 import { OWN_OPERATOR } from '../transport/index.ts';
+import { openAffinity } from './cluster/node-affinity.ts';
 import { NodeCluster } from './cluster/node-cluster.ts';
 import { openNodeNames } from './cluster/node-names.ts';
 import type { NodeVirtual } from './cluster/node-virtual.ts';
@@ -112,8 +118,9 @@ export class NodeParts {
   readonly faultRelay: FaultRelay;
   readonly admission: RunGate;
   readonly features: FeatureHost;
-  /** Undefined for a node that is in no cluster, as are `partitioned` and `clusterRuns`. */
+  /** Undefined for a node that is in no cluster, as are `affinity`, `partitioned` and `clusterRuns`. */
   readonly membership: NodeCluster | undefined;
+  readonly affinity: TenantAffinity | undefined;
   /** The index of the node's own journal, which in a cluster is only a cache. */
   readonly localIndex: RunIndex;
   /** The runs that this node is responsible for, and the journal through which it reads and writes them. */
@@ -225,7 +232,14 @@ export class NodeParts {
       // A recovery counts at once.
       outage: () => (this.health.fault && this.health.check()) ?? this.partitioned?.fullStorage(),
     });
-    this.membership = opened.cluster && this.#openMembership(opened.cluster);
+    this.affinity =
+      cluster &&
+      openAffinity(base, this.services, {
+        operatorOf: cluster.operatorOf,
+        members,
+        takesWork: () => this.membership?.takesWork === true,
+      });
+    this.membership = cluster && this.affinity && this.#openMembership(cluster, this.affinity);
     this.localIndex = new RunIndex(journal, timers, this.#fileOf(RUNS_FILE));
     this.partitioned = opened.cluster && this.#openPartitioned(opened.cluster);
     const history = this.partitioned?.history;
@@ -282,7 +296,7 @@ export class NodeParts {
     this.workflows = {
       ...openWorkflows(
         base,
-        this.services,
+        { ...this.services, affinity: this.affinity },
         () => this.actors,
         this.stopping.signal,
         this.faults.application,
@@ -472,7 +486,7 @@ export class NodeParts {
       log.error('cannot start the schedules', { reason: replaced.error.message });
   }
 
-  #openMembership(cluster: Cluster): NodeCluster {
+  #openMembership(cluster: Cluster, { executor }: TenantAffinity): NodeCluster {
     const { options, ports, opened, main } = this.base;
     const { pool, kv, capacity } = this.services;
     const membership = new NodeCluster(cluster, {
@@ -496,6 +510,7 @@ export class NodeParts {
         active: () => this.features.active('workers'),
         load: () => this.features.load('workers'),
       },
+      executor,
       whyNotAllowed: delegationPolicy(this.services.rules, (node) =>
         this.partitioned?.policyMismatch(node),
       ),

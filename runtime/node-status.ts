@@ -116,6 +116,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
     threads: group.names.map((name) => ({ name, life: group.epochOf(name) })),
     sandboxes: sandboxes.flatMap((each) => (each.ok ? [each.value] : [])),
     ...(pool && { hosts: pool.hosts }),
+    ...(parts.affinity && { affinity: parts.affinity.status() }),
     skills: base.opened.skills.registry.list().length,
     actors: system.actorCount,
     activeRuns: gate.active,

@@ -417,6 +417,7 @@ export class RunningNode implements SkeinNode {
       dataFormats: () => parts.upgrade.formats(),
       isStateLost: () => isDataLost(cluster?.lossMonitor?.loss),
       place: parts.membership,
+      affinity: parts.affinity,
       partitions: () => parts.partitioned?.status(),
       schedules: () => parts.schedules,
       blobUsage: () => parts.base.opened.stores.journal.store?.usage,

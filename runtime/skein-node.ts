@@ -2,6 +2,7 @@
 
 import type {
   ActorMessage,
+  AffinityStatus,
   ApplicationFaults,
   CallContract,
   HostsStatus,
@@ -88,6 +89,8 @@ export interface NodeStatus {
   readonly sandboxes: readonly SandboxStatus[];
   /** Absent while the skill pool does not answer. */
   readonly hosts?: HostsStatus;
+  /** Where tenants' code executes. Absent outside a cluster, and in earlier releases. */
+  readonly affinity?: AffinityStatus;
   readonly skills: number;
   readonly actors: number;
   readonly activeRuns: number;

@@ -194,6 +194,13 @@ export const METRICS = {
   skein_host_dispatches_total: total(
     'Skill calls, actor turns and workflow activations that were sent to a sandbox host. A batch of turns or activations counts once.',
   ),
+  skein_host_forwarding: gauge(
+    '1 while the node is short of host memory, and sends each tenant’s code to that tenant’s nodes.',
+  ),
+  skein_host_forwards_total: total(
+    'Batches of activations and actor turns that were sent to another node, by outcome: completed there, or repeated elsewhere.',
+    'outcome',
+  ),
   skein_host_queue_seconds_total: total(
     'Time that those calls were queued for a sandbox host or a CPU.',
   ),

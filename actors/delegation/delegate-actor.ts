@@ -17,6 +17,7 @@ import {
   type Result,
   type SkillPackage,
   success,
+  type TraceContext,
 } from '../../contracts/index.ts';
 import {
   type ActorContext,
@@ -61,6 +62,16 @@ export interface DelegateArgs {
   readonly skills: HeldSkills;
   readonly guards: DelegationGuards;
   readonly workers?: WorkerDelegations | undefined;
+  /** Serves the requests of `actors/affinity/protocol.ts`. */
+  readonly executor?:
+    | {
+        readonly answer: (
+          from: NodeId | undefined,
+          request: unknown,
+          trace: TraceContext | undefined,
+        ) => Promise<unknown>;
+      }
+    | undefined;
   /** This node's resource limits for the calls of other nodes. */
   readonly policy: ResourceLimits | undefined;
   /** Returns false while the node is draining. */
@@ -160,6 +171,10 @@ export const delegateActor = defineActor({
       workers && ctx.askedFrom
         ? ctx.replyLater(workers.load().answer(ctx.askedFrom, request))
         : null,
+
+    /** The sender owns a run or an actor whose tenant executes on this node. */
+    execute: ({ executor }, request: unknown, ctx): unknown =>
+      executor ? ctx.replyLater(executor.answer(ctx.askedFrom, request, ctx.trace)) : null,
 
     ended: (state, task: Active) => {
       if (state.active.delete(task)) state.onActive(state.active.size);

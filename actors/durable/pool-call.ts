@@ -9,10 +9,12 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
+import type { TenantAffinity } from '../affinity/tenant-affinity.ts';
 import type { Execution, Invocation } from '../execution.ts';
 import { type CallContract, type ContractTerms, resourcesOf } from '../resource-contract.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
+import { forwardTurn, nodeForTurn } from './forwarded-turn.ts';
 import type { DurableActorTurn } from './turn-request.ts';
 
 /** The node services that a turn depends on. */
@@ -26,6 +28,8 @@ export interface TurnDependencies {
   readonly terms: (tenant: TenantId, code?: Pick<SkillPackage, 'deployment'>) => ContractTerms;
   /** Checks the kill switch for a turn that does not pass the pool. Default: nothing is halted. */
   readonly halted?: HaltCheck | undefined;
+  /** Default: every turn executes on this node. */
+  readonly affinity?: TenantAffinity | undefined;
   readonly services?: Pick<SkillPoolArgs, 'effects' | 'limitedHosts'> | undefined;
 }
 
@@ -68,7 +72,7 @@ export const askMsOf = (skill: SkillPackage): number => turnMsOf(skill) - 1_000;
 export async function callPool(
   call: PoolCall,
   contract: CallContract,
-  { system, pool }: TurnDependencies,
+  { system, pool, affinity }: TurnDependencies,
   {
     trace,
     timeoutMs,
@@ -79,12 +83,20 @@ export async function callPool(
   const resources = { ...contract.resources, wallMs };
   const startWallMs = Math.floor(system.clock.wallMs());
   const invocation = { ...call, ...contract, resources, attempt: 1, seed: call.task, startWallMs };
-  const answer = await system.ask(pool as RefOf<typeof skillPoolActor>, 'invoke', invocation, {
-    timeoutMs,
-    ...(trace ? { trace } : {}),
-  });
-  if (answer.kind === 'answered') onUsage?.(answer.value.usage);
-  return answer.kind === 'answered'
-    ? success({ execution: answer.value, resources })
-    : { ok: false, error: answer.error };
+  const node = affinity && nodeForTurn(invocation, affinity);
+  const sinceMs = node && system.clock.monotonicMs();
+  let execution =
+    node && (await forwardTurn(node, invocation, { system, affinity, trace, timeoutMs }));
+  if (!execution) {
+    const spentMs = sinceMs === undefined ? 0 : system.clock.monotonicMs() - sinceMs;
+    const answer = await system.ask(pool as RefOf<typeof skillPoolActor>, 'invoke', invocation, {
+      timeoutMs: Math.max(1, Math.ceil(timeoutMs - spentMs)),
+      ...(trace ? { trace } : {}),
+    });
+    if (answer.kind !== 'answered') return { ok: false, error: answer.error };
+    execution = answer.value;
+  }
+  affinity?.record(call.tenant, execution.usage.cpuMs);
+  onUsage?.(execution.usage);
+  return success({ execution, resources });
 }

@@ -16,6 +16,8 @@ import type { Lane, LaneKind, LaneOutcome, Unfinished } from './lane.ts';
 /** The lanes of a tenant's package or deployment. */
 export interface LaneSource {
   readonly laneFor: (kind: LaneKind, instance: string) => Lane;
+  /** Returns a shared lane on another node, if the tenant's next run should execute there. */
+  readonly forwardedLane: () => Lane | undefined;
   readonly instancesMax: () => number;
   /** Reports that this many runs have exceeded the memory of a host together. */
   readonly overflowedWith: (instances: number) => void;
@@ -74,7 +76,8 @@ export class LaneSession {
     this.#sharing = sharing;
     this.#lanes = sharing?.lanes ?? lanes;
     this.#instance = instance;
-    this.#lane = this.#lanes.laneFor('shared', instance).join(instance);
+    this.#lane = this.#lanes.forwardedLane() ?? this.#lanes.laneFor('shared', instance);
+    this.#lane.join(instance);
     this.#failuresSeen = this.#lane.failures;
   }
 
@@ -96,6 +99,7 @@ export class LaneSession {
     const { report } = outcome;
     if (this.#isClosed) return report;
     this.#unfinished = report.ok ? unfinishedAfter(own, report.value) : undefined;
+    if (this.#lane.isForwarded && !(report.ok && report.value)) return this.#afterSetback(report);
     if (!report.ok) return this.#afterFailure(report.error, outcome);
     if (report.value === null) this.#afterLoss();
     else if (!activation.isReplay) this.#afterProgress();
@@ -117,6 +121,18 @@ export class LaneSession {
         lanes?.overflowedWith(this.#overflowedWith);
     this.#overflowedWith = undefined;
     this.#losses = 0;
+  }
+
+  /**
+   * A run never fails in a host of another node, because the runs of other owners may be the cause. It tries
+   * the tenant's nodes again after a lost instance or node, and otherwise returns to this node for good.
+   */
+  #afterSetback(report: Result<ActivationReport>): Result<ActivationReport> {
+    const mayStay = (report.ok || isOutage(report.error)) && ++this.#losses < LOSSES_MAX;
+    const forwarded = mayStay ? this.#lanes.forwardedLane() : undefined;
+    if (!forwarded) this.#losses = 0;
+    this.#moveTo('shared', forwarded);
+    return LOST;
   }
 
   #afterLoss(): void {
@@ -151,11 +167,11 @@ export class LaneSession {
     return LOST;
   }
 
-  #moveTo(kind: LaneKind): void {
+  #moveTo(kind: LaneKind, chosen?: Lane): void {
     if (kind !== 'shared') this.#lanes = this.#ownLanes;
     if (kind !== this.#lane.kind) this.#losses = 0;
     this.#lane.leave(this.#instance);
-    this.#lane = this.#lanes.laneFor(kind, this.#instance).join(this.#instance);
+    this.#lane = (chosen ?? this.#lanes.laneFor(kind, this.#instance)).join(this.#instance);
     this.#failuresSeen = this.#lane.failures;
   }
 }

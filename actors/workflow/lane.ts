@@ -2,10 +2,24 @@
  * A lane is one sandbox host for the runs of a tenant's package or deployment. It has one batch of
  * activations in flight, and those that arrive meanwhile form the next.
  */
-import type { Activation, ActivationReport, Result } from '../../contracts/index.ts';
+import {
+  type Activation,
+  type ActivationBatch,
+  type ActivationReport,
+  type NodeId,
+  outageBeforeEffect,
+  type Result,
+} from '../../contracts/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
 import { RUN_FINISHED } from '../../sandbox/index.ts';
-import { ATTEMPT_MS, executionOf } from '../execution.ts';
+import type { TenantAffinity } from '../affinity/tenant-affinity.ts';
+import {
+  ATTEMPT_MS,
+  type Execution,
+  executionOf,
+  failedExecution,
+  type Invocation,
+} from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { activationCall, reportsIn, type WorkflowProgram } from './activation-call.ts';
 import { BatchMembers } from './batch-members.ts';
@@ -24,6 +38,9 @@ export interface LaneOptions {
   readonly name: string;
   /** Returns how many instances fit the memory of the host. */
   readonly instancesMax: () => number;
+  readonly affinity?: TenantAffinity | undefined;
+  /** The node of the host, which the lanes of the same name on other owners share. Default: this one. */
+  readonly node?: NodeId | undefined;
 }
 
 export interface LaneOutcome {
@@ -63,6 +80,10 @@ interface BatchOutcome {
 const LARGE_HEAP_BYTES = 24 * 1024 * 1024;
 /** A lane takes no new runs while one batch takes this long. */
 const BLOCKED_MS = 500;
+/** The owner cannot see when a batch starts on another node, so this allows for its queue and for a host's start. */
+const FORWARDED_BLOCKED_MS = 2_000;
+/** A batch that another node has queued for this long is executed elsewhere. */
+const FORWARDED_QUEUE_MS = 30_000;
 const BATCH_ACTIVATIONS = 64;
 /** A lane whose batches are this long keeps a core busy, and the node waits for it. */
 const CROWDED_ACTIVATIONS = 12;
@@ -70,6 +91,7 @@ const CROWDED_MS = 5_000;
 
 export class Lane {
   readonly kind: LaneKind;
+  readonly isForwarded: boolean;
   /** The number of batches that have failed, which usually ends the host and all its instances. */
   failures = 0;
   readonly #options: LaneOptions;
@@ -89,6 +111,7 @@ export class Lane {
   constructor(options: LaneOptions) {
     this.#options = options;
     this.kind = options.kind;
+    this.isForwarded = options.node !== undefined;
   }
 
   get sessions(): number {
@@ -97,7 +120,7 @@ export class Lane {
 
   /** A lane that only waits for a host or a CPU does not count: another would add to the load. */
   get isBlocked(): boolean {
-    return this.#nowMs - this.#startedMs > BLOCKED_MS;
+    return this.#nowMs - this.#startedMs > (this.isForwarded ? FORWARDED_BLOCKED_MS : BLOCKED_MS);
   }
 
   get isCrowded(): boolean {
@@ -114,6 +137,8 @@ export class Lane {
     this.#sessions.delete(instance);
     this.#live.delete(instance);
     this.#released.push(instance);
+    // The queue and the host of another node also serve other owners.
+    if (this.isForwarded) return;
     const stopsHost = this.kind === 'exclusive';
     if (this.sessions > 0 || (!this.#isBusy && !stopsHost)) return;
     const { skill, tenant } = program;
@@ -139,9 +164,11 @@ export class Lane {
   }
 
   #expedite(): void {
-    const { system, pool, program, name: lane } = this.#options;
+    const { system, pool, program, name, affinity, node } = this.#options;
+    const lane = { skill: program.skill, tenant: program.tenant, lane: name };
     this.#waitsInBackground = false;
-    system.tell(pool, 'expediteLane', { skill: program.skill, tenant: program.tenant, lane });
+    if (node) affinity?.expedite(node, lane);
+    else system.tell(pool, 'expediteLane', lane);
   }
 
   async #drain(): Promise<void> {
@@ -179,7 +206,7 @@ export class Lane {
   }
 
   async #execute(queued: readonly Queued[]): Promise<BatchOutcome> {
-    const { system, pool, program, name: lane, instancesMax } = this.#options;
+    const { system, pool, program, name: lane, instancesMax, affinity, node } = this.#options;
     const { activations, ...ofMembers } = this.#members.describe(queued, program.tenant);
     const batch = { activations, released: this.#released.splice(0), instancesMax: instancesMax() };
     const rebuildsLane = queued.some(
@@ -188,7 +215,7 @@ export class Lane {
     const isBackground = (each: Queued): boolean => each.isBackground;
     this.#waitsInBackground = queued.every(isBackground) && this.#queue.every(isBackground);
     const invocation = {
-      ...activationCall(program, batch),
+      ...activationCall(program, node ? qualified(batch, system) : batch),
       ...ofMembers,
       lane,
       rebuildsLane,
@@ -200,11 +227,28 @@ export class Lane {
       },
       isCompact: this.kind === 'shared',
     };
-    const answer = await system.ask(pool, 'invoke', invocation, { timeoutMs: ATTEMPT_MS });
-    const { result, usage } = executionOf(answer, invocation);
+    const { result, usage } = node
+      ? await this.#forward(node, invocation)
+      : executionOf(
+          await system.ask(pool, 'invoke', invocation, { timeoutMs: ATTEMPT_MS }),
+          invocation,
+        );
+    affinity?.record(program.tenant, usage.cpuMs);
     this.#startedMs = Infinity;
     const hadLargeHeap = invocation.isCompact && usage.heapPeakBytes > LARGE_HEAP_BYTES;
-    return { reports: reportsIn(result, invocation), hadLargeHeap, cpuMs: usage.cpuMs };
+    const reports = reportsIn(result, invocation);
+    if (node && reports.ok && reports.value.some(({ ok }) => !ok)) affinity?.keepHere(program);
+    return { reports, hadLargeHeap, cpuMs: usage.cpuMs };
+  }
+
+  async #forward(node: NodeId, invocation: Invocation): Promise<Execution> {
+    this.#startedMs = this.#nowMs;
+    const timeoutMs = 2 * FORWARDED_QUEUE_MS + invocation.resources.cpuMs;
+    const options = { startWithinMs: FORWARDED_QUEUE_MS, timeoutMs };
+    const execution = await this.#options.affinity?.forward(node, invocation, options);
+    this.#waitsInBackground = false;
+    if (execution) return execution;
+    return failedExecution(outageBeforeEffect(`${node} did not execute the batch`), invocation, '');
   }
 
   #settle(batch: readonly Queued[], { reports, hadLargeHeap, cpuMs }: BatchOutcome): void {
@@ -238,4 +282,14 @@ export class Lane {
     this.failures++;
     this.#live.clear();
   }
+}
+
+/** Each incarnation of a node numbers its instances from 1, so in a shared host their names include it. */
+function qualified(batch: ActivationBatch, { node, epoch }: ActorSystem): ActivationBatch {
+  const qualify = (instance: string): string => `${node} ${epoch} ${instance}`;
+  return {
+    ...batch,
+    activations: batch.activations.map((each) => ({ ...each, instance: qualify(each.instance) })),
+    released: batch.released.map(qualify),
+  };
 }

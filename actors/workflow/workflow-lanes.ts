@@ -5,11 +5,13 @@ import {
   type ActivationReport,
   formatDeployment,
   keepNewest,
+  type NodeId,
   type Result,
 } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import { encodedBytesOf } from '../../sandbox/index.ts';
+import type { TenantAffinity } from '../affinity/tenant-affinity.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import type { WorkflowProgram } from './activation-call.ts';
 import { DeploymentGroup } from './deployment-group.ts';
@@ -43,6 +45,8 @@ const LANES_MAX_FOR_MEMORY = 12;
 /** A lane takes no new runs while it has this many. */
 const SESSIONS_PER_LANE = 64;
 const INSTANCES_MAX = 256;
+/** A package keeps its lanes on this many other nodes. */
+const FORWARDED_LANES_MAX = 8;
 /** After runs have overflowed a host, a lane keeps this share of their number, for this long. */
 const OVERFLOW_SHARE = 2 / 3;
 const OVERFLOW_MS = 600_000;
@@ -72,6 +76,8 @@ export interface WorkflowLanesOptions {
   readonly hosts?: number;
   /** Whether the workflows of a deployment share hosts, and their runs a context if they ask for that. Default: they do. */
   readonly sharesHosts?: boolean;
+  /** Default: all code executes on this node. */
+  readonly affinity?: TenantAffinity | undefined;
 }
 
 /** What the lanes of all packages have in common. */
@@ -82,6 +88,7 @@ interface NodeLanes {
   /** The shared lanes that have runs, other than the first of each package. */
   readonly extra: Set<Lane>;
   readonly extraMax: number;
+  readonly affinity: TenantAffinity | undefined;
 }
 
 /** Executes workflow code in the node's sandbox hosts. */
@@ -96,11 +103,18 @@ export class WorkflowLanes implements WorkflowSandbox {
 
   /** `pool` is the node's own skill pool. */
   constructor(system: ActorSystem, pool: ActorRef, options: WorkflowLanesOptions = {}) {
-    const { cores = 1, hosts = 2 * LANES_MAX, sharesHosts = true } = options;
+    const { cores = 1, hosts = 2 * LANES_MAX, sharesHosts = true, affinity } = options;
     this.#sharesHosts = sharesHosts;
     // With more, a backlog of runs would take the hosts of the skills that those runs wait for.
     const extraMax = Math.floor(hosts / 2) - 1;
-    this.#node = { system, pool: pool as NodeLanes['pool'], cores, extra: new Set(), extraMax };
+    this.#node = {
+      system,
+      pool: pool as NodeLanes['pool'],
+      cores,
+      extra: new Set(),
+      extraMax,
+      affinity,
+    };
   }
 
   readonly open: WorkflowSandbox['open'] = (given, onQueued, isBackground = false) => {
@@ -174,6 +188,7 @@ class ProgramLanes implements LaneSource {
   readonly #code: Code;
   readonly #terms: string;
   readonly #shared: Lane[] = [];
+  readonly #forwarded = new Map<NodeId, Lane>();
   #alone: Lane | undefined;
   #overflow = { instancesMax: INSTANCES_MAX, untilMs: 0 };
 
@@ -200,10 +215,29 @@ class ProgramLanes implements LaneSource {
     return this.#alone;
   }
 
+  /** It has the name of the first local lane, so all owners share that host with the node's own runs. */
+  forwardedLane(): Lane | undefined {
+    const { affinity } = this.#node;
+    // Runs that have overflowed a host would displace those of the other owners.
+    if (!affinity?.isForwarding || this.instancesMax() < INSTANCES_MAX) return undefined;
+    const { tenant, skill } = this.#code.program;
+    const lanes = [...this.#shared, ...this.#forwarded.values()];
+    const sessions = lanes.reduce((sum, lane) => sum + lane.sessions, 0);
+    const node = affinity.nodeFor(tenant, skill, sessions / this.#sessionsMax);
+    if (!node) return undefined;
+    const lane = this.#forwarded.get(node) ?? this.#create('shared', '0', node);
+    keepNewest(this.#forwarded, node, lane, FORWARDED_LANES_MAX);
+    return lane.isBlocked ? undefined : lane;
+  }
+
+  get #sessionsMax(): number {
+    const fit = likelyFit(this.#code.program, this.#code.sourceLength);
+    return Math.min(SESSIONS_PER_LANE, this.instancesMax(), fit);
+  }
+
   #sharedLane(): Lane {
     const { extra, extraMax, cores } = this.#node;
-    const fit = likelyFit(this.#code.program, this.#code.sourceLength);
-    const sessionsMax = Math.min(SESSIONS_PER_LANE, this.instancesMax(), fit);
+    const sessionsMax = this.#sessionsMax;
     const lanesMax = sessionsMax < SESSIONS_PER_LANE ? LANES_MAX_FOR_MEMORY : LANES_MAX;
     const lanes: Lane[] = [];
     const crowded: Lane[] = [];
@@ -223,15 +257,17 @@ class ProgramLanes implements LaneSource {
     return candidates.reduce((best, each) => (each.sessions < best.sessions ? each : best));
   }
 
-  #create(kind: LaneKind, name: string): Lane {
-    const { system, pool } = this.#node;
+  #create(kind: LaneKind, name: string, node?: NodeId): Lane {
+    const { system, pool, affinity } = this.#node;
     return new Lane({
       system,
       pool,
       kind,
       program: this.#code.program,
       name: `${name} (${this.#terms})`,
-      instancesMax: this.instancesMax,
+      instancesMax: node ? () => INSTANCES_MAX : this.instancesMax,
+      affinity,
+      node,
     });
   }
 }

@@ -34,6 +34,25 @@ function hostLines(hosts: NonNullable<NodeStatus['hosts']>): readonly string[] {
   ];
 }
 
+const TENANTS_SHOWN = 5;
+
+/** Shows which node executes the busiest tenants. `--json` lists more of them. */
+function affinityLines(
+  affinity: NonNullable<NodeStatus['affinity']>,
+  named: (node: string) => string,
+): readonly string[] {
+  const { isForwarding, activeTenants, tenants, completed, repeated, executedForOthers } = affinity;
+  if (!isForwarding && completed + repeated + executedForOthers === 0) return [];
+  const where = isForwarding ? 'each on its own nodes' : 'all on this node';
+  return [
+    `  ${counted(activeTenants, 'active tenant')}, ${where}`,
+    `    calls forwarded: ${completed} completed, ${repeated} repeated; ${executedForOthers} executed for other nodes`,
+    ...tenants
+      .slice(0, TENANTS_SHOWN)
+      .map(({ tenant, node }) => `    tenant ${printable(tenant)} executes on ${named(node)}`),
+  ];
+}
+
 /** `names` has the names of the members, by ID. */
 export function nodeLines(
   status: NodeStatus,
@@ -59,6 +78,7 @@ export function nodeLines(
     for (const { layer, how } of level.missing) addLine(`    without ${layer}: ${how}`);
   }
   if (status.hosts) lines.push(...hostLines(status.hosts));
+  if (status.affinity) lines.push(...affinityLines(status.affinity, named));
   for (const each of status.faults ?? []) addLine(`  ${red(each)}`);
   if (status.dataFormats)
     for (const each of upgradeWarnings(status.dataFormats)) addLine(`  ${each}`);

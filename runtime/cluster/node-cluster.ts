@@ -48,6 +48,7 @@ export class NodeCluster {
       tasksMax: parts.tasksMax,
       guards: parts.guards,
       workers: parts.workers,
+      executor: parts.executor,
       whyNotAllowed: parts.whyNotAllowed,
       operatorOf: parts.operatorOf,
       members,
@@ -56,6 +57,11 @@ export class NodeCluster {
         success(new Map()),
       takesWork: () => this.#takesWork,
     });
+  }
+
+  /** Whether the node has read the halt orders, and advertises that it is ready. */
+  get takesWork(): boolean {
+    return this.#takesWork;
   }
 
   get name(): string {

@@ -1,6 +1,7 @@
 /** Starts the actors that delegate skill calls to other nodes and execute calls for them. */
 
 import type {
+  CallExecutor,
   DelegationGuards,
   Distrust,
   WhyNotAllowed,
@@ -36,6 +37,7 @@ export interface DelegationParts {
   readonly tasksMax?: number;
   readonly guards: DelegationGuards;
   readonly workers: WorkerDelegations;
+  readonly executor: CallExecutor;
   readonly whyNotAllowed: WhyNotAllowed;
   readonly key: NodeKey;
   readonly operatorOf: (node: NodeId) => string | undefined;
@@ -94,6 +96,7 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
     onActive,
     guards: parts.guards,
     workers: parts.workers,
+    executor: parts.executor,
     tasksMax,
   });
   const delegator = tree.start('services', 'delegator', delegatorActor, {

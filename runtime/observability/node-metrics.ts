@@ -5,7 +5,7 @@
 
 import { statfs } from 'node:fs/promises';
 import type { Attributes, Observable } from '@opentelemetry/api';
-import type { HostsStatus } from '../../actors/index.ts';
+import type { AffinityStatus, HostsStatus, TenantAffinity } from '../../actors/index.ts';
 import { streamKeyOf } from '../../contracts/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
@@ -251,6 +251,7 @@ export interface ObservedParts {
   readonly partitions: () => PartitionStatus | undefined;
   readonly dataDir: string;
   readonly place: NodeCluster | undefined;
+  readonly affinity: TenantAffinity | undefined;
   readonly node: Pick<
     SkeinNode,
     | 'system'
@@ -331,6 +332,7 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ['skein_slots', pool ? pool.slots - pool.busy : 0, { state: 'idle' }],
     ['skein_waiting_calls', pool?.waiting ?? 0],
     ...(pool ? hostReadings(pool.hosts) : []),
+    ...(parts.affinity ? affinityReadings(parts.affinity.status()) : []),
     ['skein_quarantined_skills', pool?.quarantined.length ?? 0],
     ...readingsOf(await threadCounts(node.system, node.threads)),
   ];
@@ -357,4 +359,10 @@ const hostReadings = (hosts: HostsStatus): readonly Reading[] => [
   ['skein_host_memory_bytes', hosts.budgetBytes, { kind: 'budget' }],
   ['skein_host_dispatches_total', hosts.calls],
   ['skein_host_queue_seconds_total', hosts.queuedMs / 1_000],
+];
+
+const affinityReadings = (status: AffinityStatus): readonly Reading[] => [
+  ['skein_host_forwarding', status.isForwarding ? 1 : 0],
+  ['skein_host_forwards_total', status.completed, { outcome: 'completed' }],
+  ['skein_host_forwards_total', status.repeated, { outcome: 'repeated' }],
 ];

@@ -9,6 +9,23 @@ import type { NodePolicy } from './node-policy.ts';
 
 const digestOf = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 16);
 
+type PolicySet = Extract<NodePolicy['inForce'], { kind: 'file' }>['set'];
+
+const writtenIn = ({ policies }: PolicySet): PolicySet['policies'] =>
+  policies.filter(({ line }) => line !== undefined);
+
+const digests = new WeakMap<PolicySet, string>();
+
+/** Identifies what the operator has written. The policy's own hash also covers the name of its file and the built-in permits of the release. */
+export const policyDigestOf = (set: PolicySet): string =>
+  digests.getOrInsertComputed(set, () =>
+    digestOf(
+      writtenIn(set)
+        .map(({ text, risk = 'low' }) => `${risk} ${text}`)
+        .sort(),
+    ),
+  );
+
 /** Returns the rules that are in effect on a node now. `ceilings` are the limits that it applies to a run. */
 export async function accessRulesOf(
   policy: Pick<NodePolicy, 'inForce' | 'approvalTerms'>,
@@ -28,10 +45,8 @@ export async function accessRulesOf(
   const { inForce } = policy;
   if (inForce.kind === 'grants') return rules;
   if (inForce.kind === 'denied') return { ...rules, policy: 'denies everything' };
-  // The policy's own hash also covers the name of its file and the built-in permits of the release.
-  const written = inForce.set.policies.filter(({ line }) => line !== undefined);
-  rules.policy = digestOf(written.map(({ text, risk = 'low' }) => `${risk} ${text}`).sort());
-  const needsApprovers = written.some(({ risk = 'low' }) => risk !== 'low');
+  rules.policy = policyDigestOf(inForce.set);
+  const needsApprovers = writtenIn(inForce.set).some(({ risk = 'low' }) => risk !== 'low');
   const terms = needsApprovers ? await policy.approvalTerms() : undefined;
   if (terms?.ok && terms.value.approvers.length > 0) {
     const { approvers, allowsHigh, expiresAfterMs } = terms.value;

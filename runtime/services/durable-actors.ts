@@ -138,6 +138,8 @@ export interface NodeActorsParts {
   readonly pool: ActorRef;
   readonly terms: TurnDependencies['terms'];
   readonly halted?: TurnDependencies['halted'];
+  /** @internal */
+  readonly affinity?: TurnDependencies['affinity'];
   /** Returns the kinds that a tenant has in the shared type. */
   readonly sharedKindsOf?: (tenant: string) => readonly string[];
   readonly refusalOf?: TenantLimits['refusal'];
@@ -191,13 +193,14 @@ export class NodeActors {
 
   constructor(parts: NodeActorsParts) {
     this.#parts = parts;
-    const { system, pool, terms, services, halted } = parts;
+    const { system, pool, terms, services, halted, affinity } = parts;
     this.#world = {
       system,
       pool,
       terms,
       services,
       halted,
+      affinity,
       find: (skill, turn) => {
         const deployed = turn?.deployed?.get(skill);
         return deployed ? success(deployed) : this.#find(skill);

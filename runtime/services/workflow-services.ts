@@ -4,6 +4,7 @@ import {
   LocalCalls,
   readTools,
   reservedBytesFor,
+  type TenantAffinity,
   ToolRegistry,
   WorkflowLanes,
 } from '../../actors/index.ts';
@@ -20,10 +21,14 @@ import type { NodeCallLimits } from './call-limits.ts';
 import type { NodeActors } from './durable-actors.ts';
 import type { NodeBase, NodeServices } from './node-services.ts';
 
+interface WorkflowServices extends NodeServices {
+  readonly affinity: TenantAffinity | undefined;
+}
+
 /** `actors` returns undefined until the node is ready. */
 export function openWorkflows(
   { options, ports, opened, main: { system, names } }: NodeBase,
-  { pool, rules, halts, hostCapacity }: NodeServices,
+  { pool, rules, halts, hostCapacity, affinity }: WorkflowServices,
   actors: () => NodeActors | undefined,
   stopping: AbortSignal,
   faults: ApplicationFaults,
@@ -44,7 +49,8 @@ export function openWorkflows(
     names.length * slotsPerThread,
     memoryBytes / reservedBytesFor(LIMITS.workflowMemoryMiB),
   );
-  const lanes = { cores, hosts: busyHosts, sharesHosts: options.sandbox?.level !== 'strict' };
+  const sharesHosts = options.sandbox?.level !== 'strict';
+  const lanes = { cores, hosts: busyHosts, sharesHosts, affinity };
   return {
     sandbox: ports.workflowSandbox ?? new WorkflowLanes(system, pool, lanes),
     tools,

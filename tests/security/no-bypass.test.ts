@@ -189,6 +189,8 @@ const STAGES: readonly Rule[] = [
       'actors/delegation/delegator-actor.ts': 'passes the call to the local pool',
       'actors/delegation/delegate-actor.ts':
         'passes another node’s call to the pool, under this node’s policy',
+      'actors/affinity/call-executor.ts':
+        'passes another node’s activations and turns to the pool, under this node’s policy',
       'actors/skill/queued-call.ts': 'passes the call to a skill actor',
       'actors/workflow/lane.ts': 'runs the activations of workflow code through the pool',
       'entry/test-kit/workflows/fake-calls.ts': 'stands in for the pool in an author’s own test',
@@ -260,6 +262,7 @@ const STAGES: readonly Rule[] = [
       'skills/deployments/read-upload.ts': 'measures and stores the bundles of an upload',
       'entry/test-kit/workflows/vm-sandbox.ts':
         'finds the shared runtime of a bundle in the author’s own test',
+      'actors/affinity/package-cache.ts': 'measures its length',
       'actors/workflow/warm-up.ts': 'compares it with the built-in code runner',
       'actors/workflow/workflow-lanes.ts': 'measures its length',
       'actors/workflow/deployment-group.ts': 'measures and compares the modules of a deployment',

@@ -61,7 +61,10 @@ export const rounded = (value: number): number => Number(value.toPrecision(4));
 
 /** Whether higher is better for a unit. It is for throughput and density. */
 export const isRate = (unit: string): boolean =>
-  unit.endsWith('/s') || unit.endsWith('/GiB') || unit === 'share of the capacity';
+  unit.endsWith('/s') ||
+  unit.endsWith('/GiB') ||
+  unit === 'share of the capacity' ||
+  unit === 'tenants';
 
 export interface Pair {
   readonly suite: string;
