@@ -29,9 +29,11 @@ const ENTRIES = [
   'chaos/sweep/sweep-thread.ts',
   'cli/chaos/scenario-thread.ts',
   'ops/node-operations.ts',
-  'runs/code/compile-thread.ts',
+  'runs/code/compile-process.ts',
+  'runs/code/type-check-process.ts',
   'skills/deployments/build-process.ts',
   'skills/deployments/source-process.ts',
+  'skills/deployments/unpack-process.ts',
   'skills/bundler/code-hash-thread.ts',
   'skills/bundler/rewrite-thread.ts',
   // esbuild does not expand a wildcard that stands for a folder.

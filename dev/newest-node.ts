@@ -16,10 +16,11 @@ export interface NodeBinary {
 const npm = (...args: readonly string[]): string =>
   execFileSync('npm', [...args, '--loglevel=error'], { encoding: 'utf8' }).trim();
 
-export function newestNode(major: number): NodeBinary {
+/** @param range a major version, or any range of versions */
+export function newestNode(range: number | string): NodeBinary {
   const versions: readonly string[] = JSON.parse(npm('view', PACKAGE, 'versions', '--json'));
-  const version = maxSatisfying(versions, `${major}.x`);
-  if (version === null) throw new Error(`The registry has no ${PACKAGE}@${major}.`);
+  const version = maxSatisfying(versions, String(range));
+  if (version === null) throw new Error(`The registry has no ${PACKAGE}@${range}.`);
   const folder = join(CACHE, version);
   const file = join(folder, 'node');
   if (fs.existsSync(file)) return { version, file };

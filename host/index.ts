@@ -58,6 +58,7 @@ export {
   type LaunchTools,
   type MemoryCgroups,
   NO_CONFINEMENT,
+  type OsFacts,
   type OsLayers,
 } from './os/host-launcher.ts';
 export type { Descriptors, Opened, ProcessMemory } from './os/operating-system.ts';
@@ -80,7 +81,8 @@ export { readGreeting } from './read-greeting.ts';
 export { responseText } from './response-text.ts';
 export { RingReader, RingWriter, ringMemory } from './ring.ts';
 export { runAttached } from './run-attached.ts';
-export { runProgram } from './run-program.ts';
+export { type ProgramEnd, runProgram } from './run-program.ts';
+export { lineCollector, serveJobs } from './serve-jobs.ts';
 export { parentSocketChannel } from './socket-channel.ts';
 export { isProcessAlive } from './socket-folders.ts';
 export { realStreams, streamOver } from './streams.ts';

@@ -4,6 +4,7 @@
  */
 
 import { spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ProcessExit, Processes, ProcessHandle } from '../contracts/index.ts';
 import { operatingSystem } from './os/current.ts';
@@ -24,12 +25,14 @@ export const realProcesses: Processes = {
         'ignore',
         spec.sharesStderr ? 'inherit' : 'pipe',
         'pipe',
+        ...(spec.extraInput === undefined ? [] : ['pipe' as const]),
         ...(spec.sharesSockets ? ['ipc' as const] : []),
       ],
       cwd: spec.cwd,
       detached: spec.isGroup === true,
     });
     const { pid } = child;
+    if (spec.extraInput !== undefined) writeAndClose(child.stdio[4] as Duplex, spec.extraInput);
     if (spec.isExpendable && pid !== undefined) table.makeExpendable?.(pid);
     const kill = (): void => {
       if (spec.isGroup && pid !== undefined) table.killGroup(pid);
@@ -45,6 +48,8 @@ export const realProcesses: Processes = {
     // If something else kills the leader, the rest of its group would survive.
     if (spec.isGroup && pid !== undefined) child.once('exit', () => signalProcess(-pid, 'SIGKILL'));
     const pipe = child.stdio[3] as Duplex;
+    if (spec.isBackground)
+      for (const each of [child, ...child.stdio]) (each as Socket | null)?.unref();
     const exitListeners: ((exit: ProcessExit) => void)[] = [];
     let exit: ProcessExit | undefined;
     /** The nice value for the session that the kernel has not accepted yet. */
@@ -108,6 +113,14 @@ export const realProcesses: Processes = {
     };
   },
 };
+
+/** Closes the pipe at once if it has taken everything, because `end` would make the child wait for this thread's event loop. */
+function writeAndClose(pipe: Duplex, base64: string): void {
+  pipe.on('error', () => undefined);
+  pipe.write(base64, 'base64');
+  if (pipe.writableLength === 0) pipe.destroy();
+  else pipe.end();
+}
 
 /** The kernel allows non-root users ten autogroup changes per second in total. */
 const RETRY_MS = 150;

@@ -22,6 +22,7 @@ export interface ProgramRun {
   readonly signal?: AbortSignal;
 }
 
+/** How a program ended, and what it printed. */
 export interface ProgramEnd {
   /** Null if the program did not start or was killed. */
   readonly exitCode: number | null;

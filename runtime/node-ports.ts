@@ -14,6 +14,7 @@ import {
   realThreads,
 } from '../host/index.ts';
 import type { ActorSystem } from '../kernel/index.ts';
+import { type UnpackUpload, unpackUpload } from '../skills/index.ts';
 import type { ActorTable } from '../store/index.ts';
 import type { RestartIntensity, Strategy } from '../supervisor/index.ts';
 import {
@@ -40,6 +41,8 @@ export interface NodePorts extends Ports {
     onProgress?: (line: string) => void,
   ) => Promise<Result<Stores>>;
   readonly openRegistry: typeof openRegistry;
+  /** A simulated node starts no processes, so it has none and unpacks uploads itself. */
+  readonly unpackUpload?: UnpackUpload;
   readonly openCluster: typeof openCluster;
   /** Creates the threads that run one main module. */
   readonly threads: (options: RealThreadsOptions) => Threads;
@@ -88,6 +91,7 @@ export const realNode: NodePorts = {
   openStores: (dataDir, recovers, onProgress) =>
     openStores(dataDir, realPorts, recovers, { onProgress, defers: true }),
   openRegistry,
+  unpackUpload,
   // Reading `openCluster` here would make the bundle load the cluster code in every node.
   openCluster: (...args) => openCluster(...args),
   threads: realThreads,

@@ -29,6 +29,8 @@ export {
 } from './capabilities/http-limits.ts';
 export { keyValueSpace } from './capabilities/kv.ts';
 export type { Demand, PartSink } from './capabilities/live-response.ts';
+export type { ParserProcess } from './confinement/parser-process.ts';
+export { type StartedParser, startParser } from './confinement/parser-starter.ts';
 export { describePortableLevel, type SandboxLevel } from './confinement/sandbox-level.ts';
 export { diagnostics, isInstance } from './diagnostics.ts';
 export { addressRefusal } from './egress/addresses.ts';

@@ -22,13 +22,9 @@ import type { LaunchTools } from '../host/index.ts';
 import { tierRefusal, unfitReason } from './confinement/launch.ts';
 import { refuseLevel, type SandboxLevel } from './confinement/sandbox-level.ts';
 import { memoryClassOf } from './hosts/host-limits.ts';
-import {
-  type HostAtWork,
-  type HostProcess,
-  KILLED_AT_START,
-  type LeasedHost,
-} from './hosts/host-process.ts';
+import type { HostAtWork, HostProcess, LeasedHost } from './hosts/host-process.ts';
 import { HostStarter } from './hosts/host-starter.ts';
+import { KILLED_AT_START } from './hosts/start-failure.ts';
 import { WarmHosts } from './hosts/warm-hosts.ts';
 import type { HaltCheck } from './kill-switch/active-orders.ts';
 import { NOTHING_STOPPED, type Stopped } from './kill-switch/halt-acknowledgement.ts';

@@ -17,7 +17,8 @@ export {
   reusesContext,
 } from './deployments/packages.ts';
 export { type DeployedCode, readUpload } from './deployments/read-upload.ts';
-export { SourceBuilder } from './deployments/source-builder.ts';
+export { probeSourceBuilder, SourceBuilder } from './deployments/source-builder.ts';
+export { type UnpackUpload, unpackUpload } from './deployments/unpack-upload.ts';
 export { isActorFile } from './packages/actor-file.ts';
 export { manifestOfActor } from './packages/actor-manifest.ts';
 export { packageOf } from './packages/content-hash.ts';

@@ -15,10 +15,10 @@ import { treeLines } from './supervision-tree.ts';
  * Summarises the isolation level. Missing layers are listed separately, and `--json` has all of
  * them.
  */
-const describeIsolation = ({ enclosure, namespaces }: SandboxLevel): string =>
+const describeIsolation = ({ enclosure, namespaces, systemCallFilter }: SandboxLevel): string =>
   enclosure === 'none'
     ? 'isolated by process only'
-    : `isolated by ${enclosure} (${namespaces.join(' ')})`;
+    : `isolated by ${enclosure} (${namespaces.join(' ')})${systemCallFilter ? ' and a system call filter' : ''}`;
 
 function hostLines(hosts: NonNullable<NodeStatus['hosts']>): readonly string[] {
   const { resident, starts, evictions, queuedCalls, longestQueuedMs, calls, queuedMs } = hosts;

@@ -13,7 +13,7 @@ export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 /**
  * How much operating-system isolation surrounds skills: a plain process, whatever is available, or
- * every layer.
+ * every layer that the level requires.
  */
 export const SANDBOX_LEVELS = ['process', 'best', 'strict'] as const;
 /** The requested level of operating-system isolation around skills. */
@@ -321,7 +321,7 @@ const SETTINGS = {
     'rules',
     '--sandbox-level <level>',
     oneOf(...SANDBOX_LEVELS),
-    'operating-system isolation of skills: process (none added), best (whatever is available) or strict (fail unless all is available); default best',
+    'operating-system isolation of skills: process (none added), best (whatever is available) or strict (fail unless all but the system call filter is available); default best',
   ),
   jitless: setting(
     'rules',

@@ -195,8 +195,12 @@ export interface ProcessSpec {
   readonly isGroup?: boolean;
   /** A kernel that runs out of memory kills the child before this process. */
   readonly isExpendable?: boolean;
+  /** The child does not keep this process alive. */
+  readonly isBackground?: boolean;
   /** The child's stdin is an empty pipe, which ends when this process exits. */
   readonly holdsStdin?: boolean | undefined;
+  /** A few kilobytes, in Base64, that the child can read from file descriptor 4 until it ends. */
+  readonly extraInput?: string | undefined;
   /**
    * The child writes directly to this process's stderr and may outlive it. `onStderr` then never
    * fires.

@@ -32,6 +32,8 @@ export interface HostWrapper extends Wrapper {
   readonly env: Readonly<Record<string, string>>;
   /** The kernel enforces `HostLaunch.dataLimitBytes`. */
   readonly isDataLimited: boolean;
+  /** The wrapper needs this as `ProcessSpec.extraInput`. */
+  readonly extraInput?: string | undefined;
 }
 
 export interface HostLaunch {
@@ -39,7 +41,12 @@ export interface HostLaunch {
   readonly confinement: Confinement;
   /** Lists what the host may read. It is called only if the confinement needs the list. */
   readonly files: () => readonly HostFile[];
-  readonly dataLimitBytes: number;
+  /**
+   * An empty folder in which the process starts, and the only one that it can write. Such a process is
+   * a parser, which may also start programs. If it runs as another user, the folder is given to that user.
+   */
+  readonly scratchFolder?: string | undefined;
+  readonly dataLimitBytes?: number;
   readonly nice: number;
   /** The `procsFile` of the host's memory cgroup. */
   readonly cgroupProcsFile?: string | undefined;
@@ -63,6 +70,8 @@ export interface Confinement {
   readonly landlock: boolean;
   /** Without root, the namespaces are created inside a user namespace. */
   readonly isRoot: boolean;
+  /** A seccomp filter allows only the system calls that a host needs. */
+  readonly isFiltered?: boolean;
 }
 
 /** No operating system confinement beyond resource limits and dying with the parent. */
@@ -112,6 +121,8 @@ export interface OsFacts {
   readonly capabilityless: boolean;
   /** The process can read a file that should be hidden from it, `/etc/passwd`. */
   readonly seesAllFiles: boolean;
+  /** A seccomp filter is in force, and has refused a call that only Skein's filter refuses. */
+  readonly isFiltered?: boolean;
 }
 
 /** How the first host was started. */
@@ -122,6 +133,8 @@ export interface LaunchOutcome {
   readonly memoryCgroup: 'v1' | 'v2' | 'none';
   /** The node's own namespaces, in the order of `OsFacts.namespaces`. */
   readonly nodeNamespaces: readonly string[];
+  /** Why a host did not start in the same confinement with the system call filter. */
+  readonly filterFailure?: string | undefined;
 }
 
 export type Namespace = 'net' | 'pid' | 'ipc' | 'uts' | 'mnt' | 'user';
@@ -130,7 +143,11 @@ export interface MissingLayer {
   readonly layer: string;
   /** The command that enables the layer, or an instruction if no command does. */
   readonly how: string;
+  /** The level `strict` does not require this layer. */
+  readonly isOptional?: true;
 }
+
+export const SYSTEM_CALL_FILTER = 'system call filter';
 
 /** The defences that the operating system provides around a host. */
 export interface OsLayers {
@@ -148,6 +165,8 @@ export interface OsLayers {
   readonly noNewPrivileges: boolean;
   /** A host is not root and holds no Linux capability. */
   readonly unprivileged: boolean;
+  /** A host can make only the system calls of an allow-list. Nodes of earlier releases do not report this. */
+  readonly systemCallFilter?: boolean;
   readonly memoryCgroup: 'v1' | 'v2' | 'none';
   /** Layers that are not in force. */
   readonly missing: readonly MissingLayer[];

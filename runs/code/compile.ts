@@ -1,45 +1,72 @@
 /**
- * Turns submitted code into JavaScript. The parser runs on worker threads, because some input keeps
- * it busy for long, and deeply nested input breaks it for good.
+ * Turns submitted code into JavaScript. The parser runs in confined processes, because the code is
+ * untrusted: some input keeps the parser busy for long, and deeply nested input breaks it for good.
  */
-import { errorOf, failure, KeyedMutex, type Result, success } from '../../contracts/index.ts';
-import { programBeside, realPorts, type TaskPool, taskPool } from '../../host/index.ts';
-import type { Compiled } from './compile-thread.ts';
+import {
+  failure,
+  KeyedMutex,
+  LIMITS,
+  limitConcurrency,
+  type Result,
+  success,
+  type TimerHandle,
+} from '../../contracts/index.ts';
+import { programBeside, realTimers } from '../../host/index.ts';
+import { type ParserProcess, startParser } from '../../sandbox/index.ts';
+import type { Compiled } from './compile-process.ts';
 
 /** The size limit of submitted code. */
 export const CODE_BYTES = 1024 * 1024;
-const THREAD_URL = programBeside(import.meta.url, 'compile-thread');
-const THREADS_MAX = 4;
+const PROGRAM = {
+  entry: programBeside(import.meta.url, 'compile-process'),
+  memoryMiB: LIMITS.sourceBuildMiB,
+};
+const PROCESSES_MAX = 4;
 const IDLE_MS = 300_000;
 const TIMEOUT_MS = 20_000;
 
-/** Idle threads do not keep the process alive, so the pool is never closed. */
-let threads: TaskPool<string, Compiled> | undefined;
-/** A tenant occupies one thread at most. */
+type Compiler = ParserProcess<string, Compiled>;
+
+/**
+ * Tenants share the idle processes, because a start takes far longer than most code takes to parse. The
+ * parsers are JavaScript and WebAssembly, so they have no native code for an input to corrupt.
+ */
+const idle: { readonly parser: Compiler; readonly expiry: TimerHandle }[] = [];
+const whenProcessIsFree = limitConcurrency(PROCESSES_MAX);
+/** A tenant occupies one process at most. */
 const turns = new KeyedMutex();
 
-/** Returns the code without its types, at the same positions. Fails with CODE_INVALID. */
+const refuse = (message: string): Result<never> =>
+  failure('CODE_INVALID', { problems: [{ message }] });
+
+/** Returns the code without its types, at the same positions. Fails with CODE_INVALID or SANDBOX_UNAVAILABLE. */
 export async function compileCode(source: string, tenant: string): Promise<Result<string>> {
-  const refuse = (message: string) => failure('CODE_INVALID', { problems: [{ message }] });
   const bytes = Buffer.byteLength(source);
   if (bytes > CODE_BYTES)
     return refuse(`It has ${bytes} bytes, and the limit is ${CODE_BYTES}. Pass data as input.`);
   if (!source.isWellFormed()) return refuse('It has a lone surrogate. Write it as an escape.');
-  return turns.take(tenant, async () => {
-    threads ??= taskPool(THREAD_URL, THREADS_MAX, { idleMs: IDLE_MS });
-    const late = new AbortController();
-    const timer = realPorts.timers.after(TIMEOUT_MS, () => late.abort());
-    try {
-      const compiled = await threads.run(source, late.signal);
-      if ('body' in compiled) return success(compiled.body);
-      return failure('CODE_INVALID', { problems: [compiled.problem] });
-    } catch (thrown) {
-      if (late.signal.aborted) return refuse(`Parsing took longer than ${TIMEOUT_MS} ms.`);
-      if (/exited with code/.test(String(thrown)))
-        return refuse('It is nested too deeply to parse.');
-      return { ok: false, error: errorOf(thrown) };
-    } finally {
-      timer.cancel();
-    }
-  });
+  return turns.take(tenant, () => whenProcessIsFree(() => compileInProcess(source)));
+}
+
+async function compileInProcess(source: string): Promise<Result<string>> {
+  const taken = await takeProcess();
+  if (!taken.ok) return taken;
+  const parser = taken.value;
+  const reply = await parser.ask(source, TIMEOUT_MS);
+  if (reply === 'late') return refuse(`Parsing took longer than ${TIMEOUT_MS} ms.`);
+  if (reply === 'ended') return refuse('It is nested too deeply to parse.');
+  idle.push({ parser, expiry: realTimers.after(IDLE_MS, () => parser.kill()) });
+  const { answer } = reply;
+  return 'body' in answer
+    ? success(answer.body)
+    : failure('CODE_INVALID', { problems: [answer.problem] });
+}
+
+async function takeProcess(): Promise<Result<Compiler>> {
+  for (let next = idle.pop(); next; next = idle.pop()) {
+    next.expiry.cancel();
+    if (next.parser.isAlive) return success(next.parser);
+  }
+  const started = await startParser<string, Compiled>(PROGRAM);
+  return started.ok ? success(started.value.parser) : started;
 }

@@ -1,14 +1,22 @@
 /**
  * Type-checks submitted code against the declarations of its tools. It runs the `tsc` command, which
- * is the only interface that TypeScript 5, 6 and 7 share.
+ * is the only interface that TypeScript 5, 6 and 7 share, in a confined process.
  */
-import { existsSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { failure, KeyedMutex, type Result, reasonOf, success } from '../../contracts/index.ts';
-import { runProgram } from '../../host/index.ts';
+import {
+  failure,
+  KeyedMutex,
+  LIMITS,
+  type Result,
+  reasonOf,
+  success,
+  valueIn,
+} from '../../contracts/index.ts';
+import { type ProgramEnd, programBeside } from '../../host/index.ts';
+import { startParser } from '../../sandbox/index.ts';
+import type { CompilerJob } from './type-check-process.ts';
 import {
   type Diagnostic,
   problemsAmong,
@@ -17,6 +25,7 @@ import {
   type Variant,
 } from './type-problems.ts';
 
+const ENTRY = programBeside(import.meta.url, 'type-check-process');
 const TIMEOUT_MS = 30_000;
 const DIAGNOSTIC = /^(\w+)\.ts\((\d+),(\d+)\): error TS(\d+): (.*(?:\r?\n +.*)*)/gm;
 const GLOBALS = 'declare const Buffer: any, setImmediate: any, clearImmediate: any;';
@@ -66,35 +75,44 @@ export const checkTypes = (check: TypeCheck): Promise<Result<void>> =>
   );
 
 async function runCompiler({ source, declarations, compiler }: TypeCheck): Promise<Result<void>> {
-  const folder = await mkdtemp(join(tmpdir(), 'skein-code-'));
-  try {
-    await Promise.all([
-      writeFile(join(folder, 'tsconfig.json'), CONFIG),
-      writeFile(
-        join(folder, 'tools.d.ts'),
-        disguised(`${declarations}\n${GLOBALS}\n${VARIANT_TYPES}`),
-      ),
-      ...Object.keys(VARIANTS).map((variant) =>
-        writeFile(join(folder, `${variant}.ts`), disguised(wrapped(source, variant))),
-      ),
-    ]);
-    const { exitCode, output, fault } = await runProgram({
-      file: process.execPath,
-      args: [compiler, '-p', '.', '--pretty', 'false'],
-      cwd: folder,
-      timeoutMs: TIMEOUT_MS,
-    });
-    if (exitCode === 0) return success(undefined);
-    // Output that was cut off lacks the diagnostics to compare with.
-    const diagnostics = fault ? [] : diagnosticsIn(output.replaceAll(DISGUISE, 'import'));
-    const problems = problemsAmong(diagnostics, source, declarations);
-    if (problems.length > 0) return failure('CODE_INVALID', { problems });
-    if (diagnostics.length > 0) return success(undefined);
-    const reason = fault ?? (output.trim().slice(0, 500) || `tsc exited with code ${exitCode}`);
-    return failure('TYPE_CHECK_UNAVAILABLE', { reason });
-  } finally {
-    await rm(folder, { recursive: true, force: true });
-  }
+  const variants = Object.keys(VARIANTS).map((variant) => [
+    `${variant}.ts`,
+    disguised(wrapped(source, variant)),
+  ]);
+  const { exitCode, output, fault } = await runConfined(realpathSync(compiler), {
+    'tsconfig.json': CONFIG,
+    'tools.d.ts': disguised(`${declarations}\n${GLOBALS}\n${VARIANT_TYPES}`),
+    ...Object.fromEntries(variants),
+  });
+  if (exitCode === 0) return success(undefined);
+  // Output that was cut off lacks the diagnostics to compare with.
+  const diagnostics = fault ? [] : diagnosticsIn(output.replaceAll(DISGUISE, 'import'));
+  const problems = problemsAmong(diagnostics, source, declarations);
+  if (problems.length > 0) return failure('CODE_INVALID', { problems });
+  if (diagnostics.length > 0) return success(undefined);
+  const reason = fault ?? (output.trim().slice(0, 500) || `tsc exited with code ${exitCode}`);
+  return failure('TYPE_CHECK_UNAVAILABLE', { reason });
+}
+
+/** @throws if no process can start */
+async function runConfined(compiler: string, files: CompilerJob['files']): Promise<ProgramEnd> {
+  const { sourceBuildMiB: memoryMiB } = LIMITS;
+  const program = {
+    entry: ENTRY,
+    memoryMiB,
+    packages: [join(compiler, '../..')],
+    hasScratchFolder: true,
+  };
+  const { parser } = valueIn(await startParser<CompilerJob, ProgramEnd>(program));
+  // The process itself stops a compiler that takes too long.
+  const reply = await parser.ask({ compiler, files, timeoutMs: TIMEOUT_MS }, 2 * TIMEOUT_MS);
+  await parser.close();
+  if (typeof reply === 'object') return reply.answer;
+  return {
+    exitCode: null,
+    output: '',
+    fault: `tsc hung, crashed or needed more than ${memoryMiB} MiB of memory`,
+  };
 }
 
 /** The function takes the first line, so that columns stay as they are. */
@@ -104,7 +122,7 @@ const wrapped = (source: string, variant: string): string =>
 const DISGUISE = 'imp0rt';
 
 /**
- * The compiler runs outside the sandbox, and an import type would make it look at the node's files.
+ * An import type would make the compiler look at files, and on some machines nothing hides the node's.
  * The keyword is renamed in the code and the declarations alike, so other uses of the word still match.
  */
 const disguised = (text: string): string => text.replaceAll(/\bimport\b/g, DISGUISE);

@@ -8,11 +8,17 @@ import {
   type Result,
   type SkeinError,
 } from '../../contracts/index.ts';
-import { type DefinitionSandbox, type DeployedCode, readUpload } from '../../skills/index.ts';
+import {
+  type DefinitionSandbox,
+  type DeployedCode,
+  readUpload,
+  type UnpackUpload,
+} from '../../skills/index.ts';
 import { refused } from './catalog.ts';
 
 export interface UploadRules {
   readonly sandbox: Pick<DefinitionSandbox, 'evaluate' | 'findUnloadable'>;
+  readonly unpack: UnpackUpload | undefined;
   readonly requireSigned: boolean | undefined;
   readonly halted: SkeinError | undefined;
   readonly ceiling: ResourceLimits;
@@ -29,7 +35,7 @@ const OWN_KINDS: readonly string[] = ['schedule', 'workflow-gate', 'skein-call-p
 /** Fails with HALTED, SIGNATURE_REFUSED, CAPABILITY_DENIED, DEPLOYMENT_REFUSED, or as `readUpload` does. */
 export async function admitUpload(
   upload: BuiltDeployment,
-  { sandbox, requireSigned, halted, ceiling, refresh, isReserved, isBuiltIn }: UploadRules,
+  { sandbox, unpack, requireSigned, halted, ceiling, refresh, isReserved, isBuiltIn }: UploadRules,
 ): Promise<Result<DeployedCode>> {
   if (halted) return { ok: false, error: halted };
   if (requireSigned)
@@ -38,7 +44,7 @@ export async function admitUpload(
       why: 'unsigned',
       reason: 'a deployment is unsigned, and this node runs only signed skills',
     });
-  const code = await readUpload(upload, sandbox);
+  const code = await readUpload(upload, sandbox, unpack);
   if (!code.ok) return code;
   const refreshed = await refresh();
   if (refreshed?.ok === false) return refreshed;

@@ -70,6 +70,7 @@ export function openDeployments(
       searchRuns({ limit: 1, ...which, tenant, label: `${DEPLOYMENT_LABEL}=${id}`, isWhole: true }),
     build: (tenant, files, { reuseContext }) =>
       builder.build({
+        tenant,
         files,
         reuseContext,
         packages: effects.tenants.offersOf(tenant)?.packages ?? [],
@@ -79,6 +80,7 @@ export function openDeployments(
       admitUpload(upload, {
         refresh: async () => actors()?.hostDeployed(),
         sandbox: definitions,
+        unpack: ports.unpackUpload,
         requireSigned: options.requireSigned,
         halted: halts.judge({ tenant: tenant as TenantId }),
         ceiling: effects.tenants.ceilingOf(tenant),

@@ -2,12 +2,13 @@
  * Lists the files that stay visible to a host process when the operating system hides the rest:
  * Node, system libraries, Skein's code and the packages that a host loads. All are read-only.
  */
-import { existsSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { HostFile } from '../../host/index.ts';
 
 const LIBRARIES = ['/lib', '/lib64', '/usr/lib', '/usr/lib64', '/usr/local/lib', '/nix/store'];
+const MODULES = 'node_modules';
 const LINKER_CACHE = '/etc/ld.so.cache';
 /** The folders that `host-main` imports from. */
 const HOST_FOLDERS = ['sandbox', 'host'];
@@ -33,6 +34,35 @@ export function hostFiles(node: string, hostMain?: string): readonly HostFile[] 
   ];
 }
 
+/**
+ * A parser process sees Skein's code, the given packages, and the `node_modules` folders in which
+ * either looks for its dependencies. The rest of their projects, with any data directory, stays hidden.
+ * @param main the process's entry point, two folders below the root of Skein's code
+ * @param packages real paths
+ */
+export function parserFiles(
+  node: string,
+  main: string,
+  packages: readonly string[],
+): readonly HostFile[] {
+  const code = join(main, '../../..');
+  const manifest = nearest('package.json', code);
+  const root = dirname(manifest);
+  // A checkout has its sources in the folders that have an index, and a bundle of them reads a few.
+  const sources = readdirSync(root)
+    .map((name) => join(root, name))
+    .filter((folder) => existsSync(join(folder, 'index.ts')));
+  const modules = [code, ...packages]
+    .flatMap(upwards)
+    .map((folder) => (basename(folder) === MODULES ? folder : join(folder, MODULES)));
+  const own = [manifest, main, ...(code === root ? [] : [code]), ...sources];
+  const paths = [...new Set([...LIBRARIES, LINKER_CACHE, node, ...own, ...modules, ...packages])];
+  const present = paths.filter((path) => existsSync(path));
+  return present
+    .filter((path) => !present.some((outer) => path.startsWith(`${outer}/`)))
+    .map((path) => fileAt(path));
+}
+
 const fileAt = (at: string): HostFile => {
   const real = realpathSync(at);
   return { real, at, isFolder: statSync(real).isDirectory() };
@@ -40,7 +70,7 @@ const fileAt = (at: string): HostFile => {
 
 /** Finds a package as Node does, in the nearest `node_modules` that contains it. */
 function findPackage(name: string, code: string): HostFile | undefined {
-  const found = nearest(join('node_modules', name), code);
+  const found = nearest(join(MODULES, name), code);
   return existsSync(found) ? fileAt(found) : undefined;
 }
 

@@ -66,7 +66,8 @@ export function launchSpec(options: LaunchOptions): ProcessSpec {
     ...(wrapper.isDataLimited ? [String(dataLimitBytes(memoryClassMiB))] : []),
   ];
   const env = { ...HOST_ENVIRONMENT, ...heap.env, ...wrapper.env };
-  return { file, args, env, isGroup: true, holdsStdin: wrapper.holdsStdin };
+  const { holdsStdin, extraInput } = wrapper;
+  return { file, args, env, isGroup: true, holdsStdin, extraInput };
 }
 
 /**

@@ -34,12 +34,13 @@ export function levelOf(ready: ReadyFrame, outcome: LaunchOutcome): SandboxLevel
 export const describePortableLevel = ({ missing }: SandboxLevel): string =>
   `without Linux, the sandbox lacks: ${missing.map(({ layer }) => layer).join(', ')}`;
 
-/** Fails if level `strict` was requested and any layer is missing. */
+/** Fails if level `strict` was requested and a layer that it requires is missing. */
 export function refuseLevel({ wanted, missing }: SandboxLevel): Result<never> | undefined {
-  const [first] = missing;
+  const required = missing.filter(({ isOptional }) => !isOptional);
+  const [first] = required;
   if (wanted !== 'strict' || first === undefined) return undefined;
   return failure('SANDBOX_LEVEL_UNREACHED', {
-    missing: missing.map(({ layer }) => layer),
+    missing: required.map(({ layer }) => layer),
     ...first,
   });
 }

@@ -33,6 +33,7 @@ import { RUN_FINISHED, type RunReport, type RunRequest, type WarmUp } from '../r
 import { classifyExit } from '../run/run-result.ts';
 import { membersOf } from '../run/schema-rules.ts';
 import { withoutMap } from '../run/source-positions.ts';
+import { withFilterDiagnosis } from './filter-diagnosis.ts';
 import {
   type FrameBudget,
   frameBudget,
@@ -59,13 +60,13 @@ export interface HostProcessOptions {
   readonly startMs: number;
   /** Called after exit to learn whether the kernel's OOM killer ended the process. */
   readonly wasOutOfMemory?: () => boolean;
+  /** The process runs under the system call filter. */
+  readonly isFiltered?: boolean | undefined;
   /** The kill switch check. By default, everything may run. */
   readonly halted?: HaltCheck;
 }
 
 export const NOT_READY_IN_TIME = 'the host process did not become ready in time';
-/** The reason given when something else kills the process during start-up. */
-export const KILLED_AT_START = 'the host process exited with SIGKILL';
 
 /** The operations available to the holder of a host lease. */
 export interface LeasedHost {
@@ -374,8 +375,13 @@ export class HostProcess {
     this.#end(
       this.#settleReady
         ? { kind: 'start-failed', reason: startFailure(exit, this.#stderr) }
-        : classifyExit(exit, this.#stderr),
+        : this.#classify(exit),
     );
     this.#settleGone(this.#exit ?? { kind: 'killed', signal: 'SIGKILL' });
+  }
+
+  #classify(exit: ProcessExit): SandboxExit {
+    const classified = classifyExit(exit, this.#stderr);
+    return this.#options.isFiltered ? withFilterDiagnosis(classified, this.#stderr) : classified;
   }
 }

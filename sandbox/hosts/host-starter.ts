@@ -4,6 +4,7 @@
  * hosts use the one that worked, and fail to start rather than fall back.
  */
 import {
+  type ErrorDetails,
   failure,
   type Ports,
   type Processes,
@@ -25,7 +26,8 @@ import type { HaltCheck } from '../kill-switch/active-orders.ts';
 import type { ReadyFrame } from '../protocol/frames.ts';
 import type { Tier } from '../settings.ts';
 import { cgroupLimitBytes } from './host-limits.ts';
-import { HostProcess, KILLED_AT_START, NOT_READY_IN_TIME } from './host-process.ts';
+import { HostProcess, NOT_READY_IN_TIME } from './host-process.ts';
+import { KILLED_AT_START } from './start-failure.ts';
 
 export interface HostStarterOptions {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
@@ -48,6 +50,8 @@ const CRASHES: ReadonlySet<string> = new Set(['native-abort', 'protocol', 'kille
 const START_MS = 60_000;
 /** How many starts are attempted when hosts keep being killed externally during start-up. */
 const KILLED_TRIES = 10;
+const FILTER_MAY_HANG =
+  'If the machine is not overloaded, set SKEIN_HIDDEN_PROGRAMS=seccomp to see whether the system call filter is the cause';
 
 export class HostStarter {
   readonly living = new Set<HostProcess>();
@@ -59,6 +63,8 @@ export class HostStarter {
   readonly #wanted: SandboxLevelSetting;
   #confinement: Confinement = NO_CONFINEMENT;
   #cgroups: MemoryCgroups | undefined;
+  /** Why the previous confinement failed, if it had the system call filter. */
+  #filterFailure: string | undefined;
 
   constructor(options: HostStarterOptions) {
     this.#options = options;
@@ -87,6 +93,7 @@ export class HostStarter {
       spec: { ...spec, isExpendable: true },
       memoryClassMiB,
       startMs,
+      isFiltered: tier !== 'plain' && this.#confinement.isFiltered,
       ...(cgroup ? { wasOutOfMemory: cgroup.wasOutOfMemory } : {}),
       ...(halted ? { halted } : {}),
     });
@@ -118,8 +125,11 @@ export class HostStarter {
       }
       // A timeout or an external kill does not mean that a layer is unsupported, so it must not
       // weaken the confinement.
-      const { message = '' } = last.ok ? {} : last.error;
-      if (message.includes(NOT_READY_IN_TIME) || message.includes(KILLED_AT_START)) return last;
+      const { reason } = (last.ok ? {} : last.error.details) as ErrorDetails['SANDBOX_UNAVAILABLE'];
+      if (reason.includes(NOT_READY_IN_TIME) && confinement.isFiltered)
+        return failure('SANDBOX_UNAVAILABLE', { reason: `${reason}. ${FILTER_MAY_HANG}` });
+      if (reason.includes(NOT_READY_IN_TIME) || reason.includes(KILLED_AT_START)) return last;
+      this.#filterFailure = confinement.isFiltered ? reason : undefined;
     }
     return last;
   }
@@ -148,6 +158,7 @@ export class HostStarter {
       confinement: this.#confinement,
       memoryCgroup: this.#cgroups?.version ?? 'none',
       nodeNamespaces: operatingSystem.launcher.namespaces(),
+      filterFailure: this.#filterFailure,
     });
   }
 }

@@ -2,6 +2,9 @@
 import type { ProcessExit } from '../../contracts/index.ts';
 import { signalled } from './exit-status.ts';
 
+/** The reason given when something else kills the process during start-up. */
+export const KILLED_AT_START = 'the host process exited with SIGKILL';
+
 const REASON_LENGTH_MAX = 400;
 /** Node prints an uncaught error after the file name and the source line that threw it. */
 const ERROR_LINE = /^(?:\w*Error|\w*Exception|FATAL ERROR)(?: \[\w+\])?: /;

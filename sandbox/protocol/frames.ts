@@ -203,6 +203,7 @@ const HostFrameSchema = Type.Union([
             noNewPrivileges: Type.Boolean(),
             capabilityless: Type.Boolean(),
             seesAllFiles: Type.Boolean(),
+            isFiltered: Type.Optional(Type.Boolean()),
           },
           closed,
         ),

@@ -64,11 +64,15 @@ export async function isWorkspaceMember(root: string, directory: string): Promis
 
 /**
  * The real directories of the packages that `owners` declare, directly or through other packages. Links are followed, so this
- * includes `file:` and `npm link` dependencies and a pnpm store elsewhere on the disk.
+ * includes `file:` and `npm link` dependencies and a pnpm store elsewhere on the disk. The dependencies of `installed` count too,
+ * without those for development.
  */
-export async function declaredPackages(owners: readonly string[]): Promise<readonly string[]> {
+export async function declaredPackages(
+  owners: readonly string[],
+  installed: readonly string[] = [],
+): Promise<readonly string[]> {
   const isShared = await sharedDirectories();
-  const seen = new Set(owners);
+  const seen = new Set([...owners, ...installed]);
   const found: string[] = [];
   // A Set also iterates over what is added meanwhile.
   for (const directory of seen) {
@@ -77,10 +81,10 @@ export async function declaredPackages(owners: readonly string[]): Promise<reado
       ? [...DEPENDENCY_FIELDS, 'devDependencies']
       : DEPENDENCY_FIELDS;
     for (const name of fields.flatMap((field) => Object.keys(Object(manifest[field])))) {
-      const installed = await installedPackage(name, directory);
-      if (installed === undefined || seen.has(installed) || isShared(installed)) continue;
-      seen.add(installed);
-      if (found.push(installed) >= PACKAGES_MAX) return found;
+      const folder = await installedPackage(name, directory);
+      if (folder === undefined || seen.has(folder) || isShared(folder)) continue;
+      seen.add(folder);
+      if (found.push(folder) >= PACKAGES_MAX) return found;
     }
   }
   return found;

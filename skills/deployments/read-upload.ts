@@ -34,6 +34,7 @@ import {
   versionOf,
 } from './bundles.ts';
 import { type DefinitionName, DefinitionSiteSchema, positionIn } from './definition-sites.ts';
+import type { UnpackUpload } from './unpack-upload.ts';
 
 /** The code of a version, as a node stores it. `source` is a position in `sources`. */
 export interface DeployedCode {
@@ -83,17 +84,30 @@ const FROZEN_ADVICE =
 
 const GATES: readonly string[] = ['concurrency', 'rateLimit', 'debounce'];
 
+/** A command or a simulation unpacks its user's own code, which needs no confinement. */
+const unpackHere: UnpackUpload = (code) =>
+  decompress(code).then(
+    (value) => success({ value }),
+    (thrown: unknown) => success({ problem: reasonOf(thrown) }),
+  );
+
 /** Fails with PACKAGE_INVALID, PACKAGE_TAMPERED, SKILL_BUILD_FAILED, MANIFEST_INVALID, or as the sandbox does. */
 export async function readUpload(
   { name, version, code }: BuiltDeployment,
   sandbox: Pick<DefinitionSandbox, 'evaluate' | 'findUnloadable'>,
+  unpack: UnpackUpload = unpackHere,
 ): Promise<Result<DeployedCode>> {
   const file = `deployment ${name}`;
   const invalid = (mismatch: Mismatch) => failure('PACKAGE_INVALID', { ...mismatch, file });
-  const bundles = await decompress(code).then(checkBundles, (thrown) => ({
-    ok: false as const,
-    mismatch: { pointer: '/code', found: reasonOf(thrown), expected: 'a built deployment' },
-  }));
+  const unpacked = await unpack(code);
+  if (!unpacked.ok) return unpacked;
+  if ('problem' in unpacked.value)
+    return invalid({
+      pointer: '/code',
+      found: unpacked.value.problem,
+      expected: 'a built deployment',
+    });
+  const bundles = checkBundles(unpacked.value.value);
   if (!bundles.ok) return invalid(bundles.mismatch);
   if (versionOf(bundles.value.reporter) !== version)
     return failure('PACKAGE_TAMPERED', { package: name, reason: `its version is not ${version}` });

@@ -1,25 +1,22 @@
-/** Builds uploaded source files in a child process, whose time and memory are bounded. */
-import { mkdtempSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+/** Builds uploaded source files in a confined process, whose time and memory are bounded. */
 import {
   type BuildSettings,
   type BuiltDeployment,
   failure,
   LIMITS,
   limitConcurrency,
-  type ProcessHandle,
   type Result,
   type SourceFiles,
+  success,
   type TimerHandle,
-  within,
 } from '../../contracts/index.ts';
-import { programBeside, realProcesses, realTimers, treeMemoryBytes } from '../../host/index.ts';
+import { type OsLayers, programBeside, realTimers } from '../../host/index.ts';
+import type { ParserProcess, StartedParser } from '../../sandbox/index.ts';
+import { declaredPackages, installedPackage } from '../bundler/npm-project.ts';
 import { refuseFiles } from './source-imports.ts';
 
-export interface SourceJob extends BuildSettings {
+export interface SourceUpload extends BuildSettings {
+  readonly tenant: string;
   readonly files: SourceFiles;
   /** The packages that the files may import. */
   readonly packages: readonly string[];
@@ -27,101 +24,105 @@ export interface SourceJob extends BuildSettings {
   readonly project: string;
 }
 
+/** What the process receives. It cannot see the project, so the node locates the packages. */
+export interface SourceJob extends BuildSettings, Pick<SourceUpload, 'files' | 'packages'> {
+  /** The real folder of each package, or null if it is not installed. */
+  readonly folders: readonly (string | null)[];
+}
+
+type Answer = Result<BuiltDeployment>;
+
 const ENTRY = programBeside(import.meta.url, 'source-process');
 const IDLE_MS = 30_000;
-const MEMORY_CHECK_MS = 50;
-const NEWLINE = 0x0a;
+const STOPPING = failure('NODE_AWAY', { reason: 'the node is stopping' });
 
-/** Starts its process on demand, and builds one upload at a time. */
+/**
+ * Starts its process on demand, and builds one upload at a time. A process serves one tenant, so an
+ * upload that takes it over can neither read nor alter the code of another.
+ */
 export class SourceBuilder {
   readonly #oneAtATime = limitConcurrency(1);
-  #child: BuildProcess | undefined;
+  #child: ParserProcess<SourceJob, Answer> | undefined;
+  /** The tenant and the packages that the process was started for. */
+  #purpose = '';
   #idle: TimerHandle | undefined;
   #isClosed = false;
 
-  /** Fails with SKILL_BUILD_FAILED, or with NODE_AWAY once it is closed. */
-  async build(job: SourceJob): Promise<Result<BuiltDeployment>> {
-    return refuseFiles(job.files) ?? this.#oneAtATime(() => this.#build(job));
+  /** Fails with SKILL_BUILD_FAILED or SANDBOX_UNAVAILABLE, or with NODE_AWAY once it is closed. */
+  async build(upload: SourceUpload): Promise<Answer> {
+    return refuseFiles(upload.files) ?? this.#oneAtATime(() => this.#build(upload));
   }
 
   close(): void {
     this.#isClosed = true;
     this.#idle?.cancel();
-    this.#child?.kill();
+    void this.#child?.close();
   }
 
-  async #build(job: SourceJob): Promise<Result<BuiltDeployment>> {
-    const stopping = failure('NODE_AWAY', { reason: 'the node is stopping' });
-    if (this.#isClosed) return stopping;
+  async #build({ tenant, files, packages, project, reuseContext }: SourceUpload): Promise<Answer> {
+    if (this.#isClosed) return STOPPING;
     this.#idle?.cancel();
-    const child = this.#child?.isAlive ? this.#child : new BuildProcess();
-    this.#child = child;
-    const answer = await within(realTimers, LIMITS.sourceBuildMs, child.ask(job));
-    if (this.#isClosed) return stopping;
-    if (typeof answer === 'object' && (answer.ok || answer.error.code === 'SKILL_BUILD_FAILED')) {
+    const folders = await Promise.all(
+      packages.map(async (name) => (await installedPackage(name, project)) ?? null),
+    );
+    const started = await this.#processFor(
+      tenant,
+      folders.filter((folder) => folder !== null),
+    );
+    if (!started.ok) return started;
+    const child = started.value;
+    if (this.#isClosed) await child.close();
+    const reply = await child.ask({ files, packages, folders, reuseContext }, LIMITS.sourceBuildMs);
+    if (this.#isClosed) return STOPPING;
+    if (typeof reply === 'object' && isVerdict(reply.answer)) {
       this.#idle = realTimers.after(IDLE_MS, () => child.kill());
-      return answer;
+      return reply.answer;
     }
     child.kill();
     const reason =
-      answer === 'late'
+      reply === 'late'
         ? `the build took more than ${LIMITS.sourceBuildMs / 1_000} s`
         : `the bundler crashed, or needed more than ${LIMITS.sourceBuildMiB} MiB of memory`;
     return failure('SKILL_BUILD_FAILED', { file: 'the upload', reason });
   }
+
+  async #processFor(
+    tenant: string,
+    folders: readonly string[],
+  ): Promise<Result<ParserProcess<SourceJob, Answer>>> {
+    const purpose = JSON.stringify([tenant, folders]);
+    if (this.#child?.isAlive && purpose === this.#purpose) return success(this.#child);
+    this.#child?.kill();
+    const started = await startBundler(folders);
+    if (!started.ok) return started;
+    this.#child = started.value.parser;
+    this.#purpose = purpose;
+    return success(this.#child);
+  }
 }
 
-class BuildProcess {
-  isAlive = true;
-  readonly #handle: ProcessHandle;
-  #watchdog: TimerHandle | undefined;
-  #onAnswer: (answer: Result<BuiltDeployment> | undefined) => void = () => undefined;
+const isVerdict = (answer: Answer): boolean =>
+  answer.ok
+    ? typeof answer.value?.code === 'string' && typeof answer.value.version === 'string'
+    : answer.error?.code === 'SKILL_BUILD_FAILED';
 
-  constructor() {
-    const cwd = mkdtempSync(join(tmpdir(), 'skein-build-'));
-    this.#handle = realProcesses.start({
-      file: process.execPath,
-      args: [fileURLToPath(ENTRY)],
-      cwd,
-      env: {},
-      isGroup: true,
-      isExpendable: true,
-    });
-    const received: Uint8Array[] = [];
-    this.#handle.onData((bytes) => {
-      received.push(bytes);
-      if (bytes.at(-1) === NEWLINE)
-        this.#onAnswer(JSON.parse(Buffer.concat(received.splice(0)).toString()));
-    });
-    this.#handle.onStderr(() => undefined);
-    this.#handle.onExit(async () => {
-      this.isAlive = false;
-      await rm(cwd, { recursive: true, force: true }).catch(() => undefined);
-      this.#onAnswer(undefined);
-    });
-  }
+async function startBundler(
+  folders: readonly string[],
+): Promise<Result<StartedParser<SourceJob, Answer>>> {
+  const { startParser } = await import('../../sandbox/index.ts');
+  const packages = [...folders, ...(await declaredPackages([], folders))];
+  return startParser({
+    entry: ENTRY,
+    memoryMiB: LIMITS.sourceBuildMiB,
+    packages,
+    hasScratchFolder: true,
+  });
+}
 
-  /** Resolves to undefined if the process ends first. */
-  ask(job: SourceJob): Promise<Result<BuiltDeployment> | undefined> {
-    // Node's `readline` also ends a line at these two characters.
-    const line = JSON.stringify(job)
-      .replaceAll('\u2028', '\\u2028')
-      .replaceAll('\u2029', '\\u2029');
-    const answered = Promise.withResolvers<Result<BuiltDeployment> | undefined>();
-    this.#onAnswer = answered.resolve;
-    this.#handle.write(Buffer.from(`${line}\n`));
-    this.#checkMemory();
-    return answered.promise.finally(() => this.#watchdog?.cancel());
-  }
-
-  /** A few lines can make esbuild, which has a process of its own, fold a string of any length. */
-  #checkMemory(): void {
-    if (treeMemoryBytes(this.#handle.pid) > LIMITS.sourceBuildMiB * 2 ** 20) this.kill();
-    else this.#watchdog = realTimers.after(MEMORY_CHECK_MS, () => this.#checkMemory());
-  }
-
-  kill(): void {
-    if (this.isAlive) this.#handle.kill();
-    this.isAlive = false;
-  }
+/** Starts and ends a process, and returns the layers that confined it. Fails with SANDBOX_UNAVAILABLE. */
+export async function probeSourceBuilder(): Promise<Result<OsLayers>> {
+  const started = await startBundler([]);
+  if (!started.ok) return started;
+  await started.value.parser.close();
+  return success(started.value.layers);
 }

@@ -1,15 +1,8 @@
-/**
- * The process in which a node builds uploaded source files, one upload at a time. It answers each line on
- * its pipe with another, and has a temporary working directory.
- */
-import { rmSync } from 'node:fs';
+/** The parser process in which a node builds a tenant's uploaded source files. It works in its scratch folder. */
 import { rm, symlink, writeFile } from 'node:fs/promises';
-import { Socket } from 'node:net';
 import { dirname, resolve } from 'node:path';
-import { createInterface } from 'node:readline';
 import { type BuiltDeployment, failure, resultOf, valueIn } from '../../contracts/index.ts';
-import { makeFolder, withEsbuild } from '../../host/index.ts';
-import { installedPackage } from '../bundler/npm-project.ts';
+import { makeFolder, serveJobs, withEsbuild } from '../../host/index.ts';
 import { scanDeployment } from './build.ts';
 import { parseSources } from './parse-sources.ts';
 import type { SourceJob } from './source-builder.ts';
@@ -27,7 +20,7 @@ function withParent(path: string): string {
 async function build({
   files,
   packages,
-  project,
+  folders,
   reuseContext,
 }: SourceJob): Promise<BuiltDeployment> {
   const sources = valueIn(await parseSources(files));
@@ -36,7 +29,7 @@ async function build({
   for (const [name, position] of imported) {
     const reason = `the platform offers the package ${name}, but has not installed it on this node`;
     const installed =
-      (await installedPackage(name, project)) ??
+      folders[packages.indexOf(name)] ??
       valueIn<never>(failure('SKILL_BUILD_FAILED', { ...position, reason }));
     await symlink(installed, withParent(resolve('node_modules', name)));
   }
@@ -47,18 +40,11 @@ async function build({
   return valueIn(await valueIn(await scanDeployment(FOLDER, { reuseContext })).build({ sites }));
 }
 
-const pipe = new Socket({ fd: 3 });
-pipe.on('error', () => undefined);
-pipe.once('close', () => {
-  rmSync(FOLDER, { recursive: true, force: true });
-  process.exit();
-});
-for await (const line of createInterface({ input: pipe })) {
+// A confinement in which esbuild cannot run must fail now, while the node can still choose another.
+await withEsbuild(({ transform }) => transform(''));
+serveJobs<SourceJob>(async (job) => {
   // The steps of a build share one esbuild process.
-  const built = await withEsbuild(() => resultOf(() => build(JSON.parse(line))));
+  const built = await withEsbuild(() => resultOf(() => build(job)));
   for (const name of [FOLDER, 'node_modules']) await rm(name, { recursive: true, force: true });
-  const answer = JSON.stringify(built)
-    .replaceAll(`${FOLDER}/`, '')
-    .replaceAll(FOLDER, 'the upload');
-  pipe.write(`${answer}\n`);
-}
+  return JSON.stringify(built).replaceAll(`${FOLDER}/`, '').replaceAll(FOLDER, 'the upload');
+});

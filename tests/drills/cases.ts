@@ -145,7 +145,9 @@ for (const each of cases) {
   if (isJson) process.stdout.write(`${JSON.stringify(result)}\n`);
   else show(result);
 }
-const threadRestarts = (await node.status()).threads.filter(({ life }) => life > 1).length;
+const { threads, sandboxes } = await node.status();
+const { enclosure, systemCallFilter } = sandboxes[0]?.level ?? {};
+const threadRestarts = threads.filter(({ life }) => life > 1).length;
 const polluted = ['polluted', 'polluted2', '__left2'].filter((key) => key in {}).length;
 isEnding = true;
 await node.close();
@@ -153,6 +155,8 @@ prober.stop();
 rmSync(folder, { recursive: true });
 built?.remove();
 const summary = {
+  enclosure,
+  systemCallFilter,
   total: cases.length,
   passed: cases.length - failed.length,
   failed,

@@ -77,7 +77,7 @@ const DEFAULTS: Deployment = {
   restart: 'docker start plain',
   exitCode: "docker inspect --format '{{.State.ExitCode}}' plain",
   log: 'docker logs plain 2>&1',
-  missing: ['network namespace', 'process namespace', 'memory cgroup'],
+  missing: ['network namespace', 'process namespace', 'memory cgroup', 'system call filter'],
 };
 
 const { values, positionals } = parseArgs({

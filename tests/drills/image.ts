@@ -44,7 +44,12 @@ const NATS_PORT = 4222;
 /** An engine mounts the cgroup file system read-only. */
 const WITHOUT_CGROUP = ['memory cgroup'];
 /** Landlock still hides the files. */
-const WITHOUT_NAMESPACES = ['network namespace', 'process namespace', ...WITHOUT_CGROUP];
+const WITHOUT_NAMESPACES = [
+  'network namespace',
+  'process namespace',
+  ...WITHOUT_CGROUP,
+  'system call filter',
+];
 
 /** One node of a deployment. */
 interface Member {

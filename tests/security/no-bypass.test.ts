@@ -143,7 +143,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
       'host/threads.ts': 'always with the constants THREAD_MAIN_URL or GOSSIP_MAIN_URL',
       'host/debugger.ts': 'a constant script for a command that is being debugged',
       'host/task-pool.ts':
-        'constant modules: simulator sweeps, agent memory text processing and the parser of submitted code',
+        'constant modules: simulator sweeps, agent memory text processing and the parsers of the bundler',
     },
   },
   {
@@ -165,7 +165,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
       'host/socket-channel.ts':
         'imports only the type of a child that `host/processes.ts` has started',
       'host/processes.ts':
-        'starts sandbox hosts (sandbox/confinement/launch.ts), nodes (node-settings.ts) and nats-server',
+        'starts sandbox hosts (sandbox/confinement/launch.ts), parser processes, nodes (node-settings.ts) and nats-server',
     },
   },
 ];

@@ -62,21 +62,22 @@ interface Placement {
 
 /** Starts the script the way a host process is started. */
 function startConfined(script: string, { confinement, cgroupProcsFile }: Placement) {
+  // The data limit is a separate layer and is omitted here.
+  const { args: wrapper, extraInput } = wrapperOf({
+    tools: unlimited,
+    memoryClassMiB: 64,
+    confinement,
+    hostMain: fileURLToPath(new URL('../../sandbox/host-main.ts', import.meta.url)),
+    ...(cgroupProcsFile ? { cgroupProcsFile } : {}),
+  });
   const [file = '', ...args] = [
-    // The data limit is a separate layer and is omitted here.
-    ...wrapperOf({
-      tools: unlimited,
-      memoryClassMiB: 64,
-      confinement,
-      hostMain: fileURLToPath(new URL('../../sandbox/host-main.ts', import.meta.url)),
-      ...(cgroupProcsFile ? { cgroupProcsFile } : {}),
-    }).args,
+    ...wrapper,
     process.execPath,
     ...nodeFlagsFor(confinement),
     '-e',
     script,
   ];
-  return realProcesses.start({ file, args, env: HOST_ENVIRONMENT, cwd: '/' });
+  return realProcesses.start({ file, args, env: HOST_ENVIRONMENT, cwd: '/', extraInput });
 }
 
 function runConfined(script: string, placement: Placement): Promise<Ended> {
@@ -180,8 +181,8 @@ function isOffered({ enclosure, isNobody, landlock, isRoot }: Confinement): bool
   return works(setpriv, '--no-new-privs', sh, '-c', 'exit');
 }
 
-const nameOf = ({ enclosure, isNobody, landlock }: Confinement): string =>
-  `${enclosure}${isNobody ? ', as nobody' : ''}${landlock ? ', landlock' : ''}`;
+const nameOf = ({ enclosure, isNobody, landlock, isFiltered }: Confinement): string =>
+  `${enclosure}${isNobody ? ', as nobody' : ''}${landlock ? ', landlock' : ''}${isFiltered ? ', filtered' : ''}`;
 
 describe('an unconfined program', () => {
   test('reaches the network, other files and other processes', async () => {
@@ -357,6 +358,7 @@ test('hosts use the strongest confinement in which a program can start', async (
   const { level, close } = started.value;
   await close();
   expect(level.enclosure).toBe(strongest.enclosure);
+  expect(level.systemCallFilter).toBe(strongest.isFiltered === true);
   expect(level.ownFiles).toBe(strongest.enclosure === 'bubblewrap' || strongest.landlock);
 });
 

@@ -21,12 +21,13 @@ const wall =
   confinementsOf(tools, process.geteuid?.() === 0).find(
     (each) => each.enclosure === enclosure && each.isNobody === unprivileged && !each.landlock,
   ) ?? NO_CONFINEMENT;
+const { args: wrapper, extraInput } = wrapperOf({ tools, memoryClassMiB: 64, confinement: wall });
 const [file = '', ...args] = [
-  ...wrapperOf({ tools, memoryClassMiB: 64, confinement: wall }).args,
+  ...wrapper,
   process.execPath,
   '-e',
   "require('node:fs').writeSync(3, 'on'); for (;;);",
 ];
-const spinning = realProcesses.start({ file, args, env: HOST_ENVIRONMENT, cwd: '/' });
+const spinning = realProcesses.start({ file, args, env: HOST_ENVIRONMENT, cwd: '/', extraInput });
 spinning.onData(() => process.stdout.write('spinning\n'));
 setInterval(() => undefined, 1e6);

@@ -3,8 +3,9 @@
  * `sandbox/hosts/host-starter.ts` tries each confinement, strongest first, and `own-process.ts` verifies the
  * result from inside the host.
  *
- * bubblewrap provides separate namespaces and a read-only view of the required files. `unshare`
- * provides only the namespaces. `setpriv` from util-linux 2.40 or later restricts file access with
+ * bubblewrap provides separate namespaces, a read-only view of the required files and the system
+ * call filter. `unshare` provides only the namespaces.
+ * `setpriv` from util-linux 2.40 or later restricts file access with
  * Landlock. A node that runs as root runs its hosts as `nobody`.
  */
 import {
@@ -13,8 +14,14 @@ import {
   type LaunchTools,
   NO_CONFINEMENT,
 } from '../host-launcher.ts';
+import { HOST_CALLS, PARSER_CALLS, USER_CHANGE_CALLS } from './allowed-calls.ts';
+import { compileFilter, whyUnfiltered } from './seccomp.ts';
 
-const NOBODY = '65534';
+/** The descriptor of `ProcessSpec.extraInput`. */
+const FILTER_FD = '4';
+export const NOBODY = 65_534;
+const SCRATCH_RIGHTS =
+  'read-file,read-dir,write-file,truncate,make-reg,make-dir,make-sym,remove-file,remove-dir';
 const DEVICES = ['/dev/null', '/dev/urandom'];
 const fileOf = (path: string, isFolder = false): HostFile => ({ real: path, at: path, isFolder });
 const PSEUDO_FILES = [fileOf('/proc', true), ...DEVICES.map((device) => fileOf(device))];
@@ -22,13 +29,18 @@ const PSEUDO_FILES = [fileOf('/proc', true), ...DEVICES.map((device) => fileOf(d
 /**
  * Lists every confinement that these tools might provide, strongest first. The last needs no tools.
  */
-export function confinementsOf(tools: LaunchTools, isRoot: boolean): readonly Confinement[] {
+export function confinementsOf(
+  tools: LaunchTools,
+  isRoot: boolean,
+  canFilter: boolean = whyUnfiltered() === undefined,
+): readonly Confinement[] {
   const { bwrap, unshare, setpriv } = tools;
   const users = isRoot && setpriv ? [true, false] : [false];
   const restrictions = setpriv ? [true, false] : [false];
-  const ownFiles = users.map(
-    (isNobody): Confinement => ({ enclosure: 'bubblewrap', isNobody, landlock: false, isRoot }),
-  );
+  const ownFiles = users.flatMap((isNobody): Confinement[] => {
+    const unfiltered = { enclosure: 'bubblewrap', isNobody, landlock: false, isRoot } as const;
+    return canFilter ? [{ ...unfiltered, isFiltered: true }, unfiltered] : [unfiltered];
+  });
   const allFiles = (enclosure: 'unshare' | 'none'): Confinement[] =>
     users.flatMap((isNobody) =>
       restrictions.map((landlock) => ({ enclosure, isNobody, landlock, isRoot })),
@@ -42,17 +54,19 @@ export function confinementsOf(tools: LaunchTools, isRoot: boolean): readonly Co
 }
 
 /**
- * Returns the command prefix that applies the confinement. `files` lists what the process may read.
+ * Returns the command prefix that applies the confinement. `files` lists what the process may read,
+ * and it can write only in `scratchFolder`.
  */
 export function confinementArgs(
   confinement: Confinement,
   tools: LaunchTools,
   files: readonly HostFile[],
+  scratchFolder?: string,
 ): readonly string[] {
   if (confinement.enclosure === 'bubblewrap' && tools.bwrap) {
     const own = confinement.isNobody && tools.setpriv ? [fileOf(tools.setpriv)] : [];
     return [
-      ...bubblewrapArgs(tools.bwrap, confinement, [...files, ...own]),
+      ...bubblewrapArgs(tools.bwrap, confinement, [...files, ...own], scratchFolder),
       ...(confinement.isNobody ? privilegeArgs(confinement, tools, files) : []),
     ];
   }
@@ -62,9 +76,24 @@ export function confinementArgs(
       : [];
   return [
     ...enclosure,
-    ...(confinement === NO_CONFINEMENT ? [] : privilegeArgs(confinement, tools, files)),
+    ...(confinement === NO_CONFINEMENT
+      ? []
+      : privilegeArgs(confinement, tools, files, scratchFolder)),
   ];
 }
+
+/** Returns the system call filter that `confinementArgs` makes bubblewrap read, in Base64. */
+export const filterFor = (
+  { isFiltered, isNobody }: Confinement,
+  isParser: boolean,
+): string | undefined =>
+  isFiltered
+    ? compileFilter({
+        ...HOST_CALLS,
+        ...(isNobody && USER_CHANGE_CALLS),
+        ...(isParser && PARSER_CALLS),
+      }).toString('base64')
+    : undefined;
 
 /** Node aborts if its OpenSSL configuration is unreadable, although it tolerates a missing one. */
 export const nodeFlagsFor = ({ landlock }: Confinement): readonly string[] =>
@@ -73,9 +102,11 @@ export const nodeFlagsFor = ({ landlock }: Confinement): readonly string[] =>
 /** bubblewrap sets no_new_privs itself, and drops all capabilities unless it runs as root. */
 function bubblewrapArgs(
   bwrap: string,
-  { isRoot, isNobody }: Confinement,
+  { isRoot, isNobody, isFiltered }: Confinement,
   files: readonly HostFile[],
+  scratchFolder: string | undefined,
 ): readonly string[] {
+  const scratch = scratchFolder === undefined ? [] : [scratchFolder];
   return [
     bwrap,
     '--die-with-parent',
@@ -86,15 +117,20 @@ function bubblewrapArgs(
     '--unshare-ipc',
     '--unshare-uts',
     ...(isRoot && !isNobody ? ['--cap-drop', 'ALL'] : []),
+    ...(isFiltered ? ['--seccomp', FILTER_FD] : []),
     '--hostname',
     'sandbox',
     '--chdir',
-    '/',
+    scratchFolder ?? '/',
     '--proc',
     '/proc',
-    ...foldersAbove([...DEVICES, ...files.map(({ at }) => at)]).flatMap((path) => ['--dir', path]),
+    ...foldersAbove([...DEVICES, ...scratch, ...files.map(({ at }) => at)]).flatMap((path) => [
+      '--dir',
+      path,
+    ]),
     ...DEVICES.flatMap((device) => ['--dev-bind', device, device]),
     ...files.flatMap(({ real, at }) => ['--ro-bind', real, at]),
+    ...scratch.flatMap((folder) => ['--bind', folder, folder]),
     '--remount-ro',
     '/',
   ];
@@ -134,15 +170,21 @@ function privilegeArgs(
   { isRoot, isNobody, landlock }: Confinement,
   { setpriv }: LaunchTools,
   files: readonly HostFile[],
+  scratchFolder?: string,
 ): readonly string[] {
   if (!setpriv) return [];
   const rules = [...PSEUDO_FILES, ...files].flatMap(({ real, isFolder }) => {
     const rights = isFolder ? 'read-file,read-dir,execute' : 'read-file,execute';
     return ['--landlock-rule', `path-beneath:${rights}:${real}`];
   });
+  if (scratchFolder !== undefined)
+    rules.push(
+      ...['--landlock-rule', `path-beneath:${SCRATCH_RIGHTS}:${scratchFolder}`],
+      ...['--landlock-rule', 'path-beneath:write-file:/dev/null'],
+    );
   return [
     setpriv,
-    ...(isNobody ? ['--reuid', NOBODY, '--regid', NOBODY, '--clear-groups'] : []),
+    ...(isNobody ? ['--reuid', `${NOBODY}`, '--regid', `${NOBODY}`, '--clear-groups'] : []),
     // A process that is not root has no capabilities to drop and may not change these sets.
     ...(isRoot ? ['--bounding-set=-all', '--inh-caps=-all', '--ambient-caps=-all'] : []),
     '--no-new-privs',

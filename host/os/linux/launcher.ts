@@ -12,13 +12,14 @@
  * setpriv killed it earlier, the child would wait for it forever. The node kills the whole process
  * group, which includes that child.
  */
+import { chownSync } from 'node:fs';
 import {
   type HostLaunch,
   type HostLauncher,
   type HostWrapper,
   NO_CONFINEMENT,
 } from '../host-launcher.ts';
-import { confinementArgs, confinementsOf, nodeFlagsFor } from './confinement.ts';
+import { confinementArgs, confinementsOf, filterFor, NOBODY, nodeFlagsFor } from './confinement.ts';
 import { findLaunchTools } from './launch-tools.ts';
 import { layersOf } from './layers.ts';
 import { openMemoryCgroups } from './memory-cgroup.ts';
@@ -45,14 +46,32 @@ export const linuxLauncher: HostLauncher = {
 };
 
 function confine(launch: HostLaunch): HostWrapper {
-  const { tools, confinement, cgroupProcsFile } = launch;
+  const { tools, confinement, cgroupProcsFile, scratchFolder, dataLimitBytes } = launch;
   const { setpriv, sh, prlimit, nice } = tools;
+  const dataLimit = dataLimitBytes === undefined ? [] : [`--data=${dataLimitBytes}`];
+  if (scratchFolder && confinement.isNobody) giveToNobody(scratchFolder);
   const args = [
     ...(setpriv && confinement.enclosure !== 'bubblewrap' ? [setpriv, '--pdeathsig', 'KILL'] : []),
     ...(sh && cgroupProcsFile ? [sh, '-c', ENTER_CGROUP, cgroupProcsFile] : []),
-    ...(prlimit ? [prlimit, '--core=0', `--data=${launch.dataLimitBytes}`] : []),
+    ...(prlimit ? [prlimit, '--core=0', ...dataLimit] : []),
     ...(nice ? [nice, '-n', String(launch.nice)] : []),
-    ...(confinement === NO_CONFINEMENT ? [] : confinementArgs(confinement, tools, launch.files())),
+    ...(confinement === NO_CONFINEMENT
+      ? []
+      : confinementArgs(confinement, tools, launch.files(), scratchFolder)),
   ];
-  return { args, nodeFlags: nodeFlagsFor(confinement), env: {}, isDataLimited: Boolean(prlimit) };
+  return {
+    args,
+    nodeFlags: nodeFlagsFor(confinement),
+    env: {},
+    isDataLimited: Boolean(prlimit) && dataLimit.length > 0,
+    extraInput: filterFor(confinement, scratchFolder !== undefined),
+  };
+}
+
+function giveToNobody(folder: string): void {
+  try {
+    chownSync(folder, NOBODY, NOBODY);
+  } catch {
+    // The process then cannot enter the folder and fails to start, so the next confinement is tried.
+  }
 }

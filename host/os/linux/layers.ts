@@ -1,12 +1,14 @@
 /** Reports which Linux layers confine a host, with the command that enables each missing one. */
-import type {
-  LaunchOutcome,
-  MissingLayer,
-  Namespace,
-  OsFacts,
-  OsLayers,
+import {
+  type LaunchOutcome,
+  type MissingLayer,
+  type Namespace,
+  type OsFacts,
+  type OsLayers,
+  SYSTEM_CALL_FILTER,
 } from '../host-launcher.ts';
 import { NAMESPACES } from './own-process.ts';
+import { whyUnfiltered } from './seccomp.ts';
 
 export function layersOf(os: OsFacts | undefined, outcome: LaunchOutcome): OsLayers {
   const { tools, confinement, memoryCgroup, nodeNamespaces } = outcome;
@@ -19,6 +21,7 @@ export function layersOf(os: OsFacts | undefined, outcome: LaunchOutcome): OsLay
     ownFiles: os !== undefined && !os.seesAllFiles,
     noNewPrivileges: os?.noNewPrivileges === true,
     unprivileged: os !== undefined && os.user > 0 && os.capabilityless,
+    systemCallFilter: os?.isFiltered === true,
     memoryCgroup,
   };
   return { ...level, missing: missingOf(level, outcome) };
@@ -45,8 +48,12 @@ const NOT_ASKED_FOR = 'start the node with --sandbox-level best';
 
 function missingOf(
   level: Omit<OsLayers, 'missing'>,
-  { wanted, tools: { bwrap, setpriv } }: LaunchOutcome,
+  outcome: LaunchOutcome,
 ): readonly MissingLayer[] {
+  const {
+    wanted,
+    tools: { bwrap, setpriv },
+  } = outcome;
   const enclosing = bwrap ? USER_NAMESPACES : BUBBLEWRAP;
   const layers: readonly (readonly [boolean, string, string])[] = [
     [level.diesWithParent, 'death with the parent', UTIL_LINUX],
@@ -63,7 +70,19 @@ function missingOf(
     [level.memoryCgroup !== 'none', 'memory cgroup', DELEGATION],
   ];
   const instead = wanted === 'process' ? NOT_ASKED_FOR : undefined;
-  return layers.flatMap(([isThere, layer, how]) =>
+  const required = layers.flatMap(([isThere, layer, how]) =>
     isThere ? [] : [{ layer, how: instead ?? how }],
   );
+  if (level.systemCallFilter) return required;
+  // Some machines that have every other layer cannot have the filter, and `strict` works on them.
+  const how = instead ?? whyUnfiltered() ?? filterAdvice(outcome) ?? enclosing;
+  return [...required, { layer: SYSTEM_CALL_FILTER, how, isOptional: true }];
+}
+
+/** Returns undefined if the filter is missing only because bubblewrap is not in use. */
+function filterAdvice({ confinement, filterFailure }: LaunchOutcome): string | undefined {
+  if (confinement.enclosure !== 'bubblewrap') return undefined;
+  return filterFailure === undefined
+    ? 'a host found that the filter was not in force; check that bwrap is the program of the bubblewrap package'
+    : `a host starts only without the filter, so report this failure with the versions of Node and glibc: ${filterFailure}`;
 }

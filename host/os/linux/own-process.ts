@@ -2,13 +2,15 @@
  * Reads a host process's memory use and actual confinement from inside it. The confinement is read
  * before any skill runs, instead of trusting the command line.
  */
-import { openSync, readFileSync, readlinkSync, readSync } from 'node:fs';
+import { openSync, readFileSync, readlinkSync, readSync, statfsSync } from 'node:fs';
 import type { OsFacts } from '../host-launcher.ts';
 import type { OwnProcess, ProcessMemory } from '../operating-system.ts';
 
 export const NAMESPACES = ['net', 'pid', 'ipc', 'uts', 'mnt', 'user'] as const;
 
 const NOT_FOR_HOSTS = '/etc/passwd';
+
+const SECCOMP_MODE_FILTER = '2';
 
 const PAGE_BYTES = 4_096;
 
@@ -39,7 +41,21 @@ function readOsFacts(): OsFacts {
       /^0+$/.test(field(set)),
     ),
     seesAllFiles: attempt(() => readFileSync(NOT_FOR_HOSTS)) !== undefined,
+    isFiltered: field('Seccomp') === SECCOMP_MODE_FILTER && isStatfsRefused(),
   };
+}
+
+/**
+ * A container's own filter sets the same mode. It allows `statfs`, which is harmless and which a host
+ * does not need, so the refusal of that call identifies Skein's filter.
+ */
+function isStatfsRefused(): boolean {
+  try {
+    statfsSync('/proc');
+    return false;
+  } catch (thrown) {
+    return (thrown as NodeJS.ErrnoException).code === 'ENOSYS';
+  }
 }
 
 export const readNamespaces = (): readonly string[] =>

@@ -5,6 +5,7 @@ import {
   type HostLauncher,
   type LaunchTools,
   NO_CONFINEMENT,
+  SYSTEM_CALL_FILTER,
   type Wrapper,
 } from '../host-launcher.ts';
 
@@ -15,6 +16,7 @@ const MISSING_LAYERS = [
   'process namespace',
   'own files',
   'no new privileges',
+  SYSTEM_CALL_FILTER,
 ];
 
 /**
@@ -66,6 +68,7 @@ export const portableLauncher: HostLauncher = {
       ownFiles: false,
       noNewPrivileges: false,
       unprivileged,
+      systemCallFilter: false,
       memoryCgroup: 'none',
       missing: missing.map((layer) => ({ layer, how: 'run the node on Linux' })),
     };

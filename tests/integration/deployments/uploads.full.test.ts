@@ -8,7 +8,7 @@ import { valueIn } from '../../../contracts/index.ts';
 import { connect } from '../../../entry/app.ts';
 import { SkeinClient } from '../../../entry/client.ts';
 import { testWorkflow } from '../../../entry/testing.ts';
-import { realPorts } from '../../../host/index.ts';
+import { realPorts, realProcesses } from '../../../host/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { openBrowser, withChromium } from '../../support/with-chromium.ts';
@@ -124,6 +124,15 @@ test('the role, the terms of the tenant, the form of an upload and its names are
     );
   const signedOnly = { dataDir: folderWith(), node: { requireSigned: true }, workflows };
   await expect(connect(signedOnly)).rejects.toMatchObject({ code: 'SIGNATURE_REFUSED' });
+});
+
+test('decompresses an upload in a parser process, not in the node', async () => {
+  using starts = vi.spyOn(realProcesses, 'start');
+  const workflows = { name: 'damaged', version: '0'.repeat(12), code: 'damaged' };
+  await expect(connect({ url, key: keyOf('unpacked'), workflows })).rejects.toMatchObject({
+    code: 'PACKAGE_INVALID',
+  });
+  expect(starts.mock.calls.flatMap(([{ args }]) => args).join()).toContain('unpack-process');
 });
 
 test('an upload calls only the tools that its key allows, and gets no grants of the operator', async () => {

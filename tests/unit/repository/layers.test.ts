@@ -17,8 +17,12 @@ const DIRECT_IMPORTS = new Set([
   'sandbox/host-main.ts > host/os/own-process.ts',
   'sandbox/host-main.ts > host/timers.ts',
   'sandbox/plain-main.ts > host/timers.ts',
-  // These threads need one function each, and would take up to a second to load a whole layer.
-  'runs/code/compile-thread.ts > skills/bundler/without-types.ts',
+  // These threads and processes need one function each, and would take up to a second to load a whole layer.
+  'runs/code/compile-process.ts > host/serve-jobs.ts',
+  'runs/code/compile-process.ts > skills/bundler/without-types.ts',
+  'runs/code/type-check-process.ts > host/run-program.ts',
+  'runs/code/type-check-process.ts > host/serve-jobs.ts',
+  'skills/deployments/unpack-process.ts > host/serve-jobs.ts',
   'skills/bundler/code-hash-thread.ts > contracts/text/syntax-tree.ts',
   'skills/bundler/scopes.ts > contracts/text/syntax-tree.ts',
   'entry/test-kit/scenarios/simulation/coverage.ts > contracts/text/syntax-tree.ts',

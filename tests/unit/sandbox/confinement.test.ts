@@ -3,6 +3,7 @@ import { NO_CONFINEMENT } from '../../../host/index.ts';
 import { confinementArgs, confinementsOf } from '../../../host/os/linux/confinement.ts';
 import { findLaunchTools } from '../../../host/os/linux/launch-tools.ts';
 import { cgroupParents } from '../../../host/os/linux/memory-cgroup.ts';
+import { whyUnfiltered } from '../../../host/os/linux/seccomp.ts';
 import { hostFiles } from '../../../sandbox/confinement/host-files.ts';
 import { levelOf, refuseLevel } from '../../../sandbox/confinement/sandbox-level.ts';
 import type { ReadyFrame } from '../../../sandbox/protocol/frames.ts';
@@ -20,6 +21,26 @@ describe('the candidate confinements', () => {
     expect(confinements[0]).toMatchObject({ enclosure: 'bubblewrap', isNobody: true });
     expect(confinements.at(-1)).toBe(NO_CONFINEMENT);
     expect(confinementsOf(tools, false).some(({ isNobody }) => isNobody)).toBe(false);
+  });
+
+  test('try each form of bubblewrap with the filter first, on a platform that has one', () => {
+    const formsOf = (canFilter: boolean) =>
+      confinementsOf(tools, true, canFilter)
+        .filter(({ enclosure, isFiltered }) => enclosure === 'bubblewrap' || isFiltered)
+        .map(
+          ({ isNobody, isFiltered }) =>
+            `${isNobody ? 'nobody' : 'root'}${isFiltered ? ' filtered' : ''}`,
+        );
+    expect(formsOf(true)).toEqual(['nobody filtered', 'nobody', 'root filtered', 'root']);
+    expect(formsOf(false)).toEqual(['nobody', 'root']);
+  });
+
+  test('have no filter on a platform on which it is untested, with that as the reason', () => {
+    expect(whyUnfiltered({ architecture: 'arm64', hasGlibc: true })).toContain(
+      'not been tested with arm64',
+    );
+    expect(whyUnfiltered({ architecture: 'x64', hasGlibc: false })).toContain('other than glibc');
+    expect(whyUnfiltered({ architecture: 'x64', hasGlibc: true })).toBeUndefined();
   });
 
   test('fall back to util-linux without bubblewrap, trying Landlock first', () => {
@@ -82,6 +103,7 @@ describe('the sandbox level', () => {
     noNewPrivileges: true,
     capabilityless: true,
     seesAllFiles: false,
+    isFiltered: true,
   };
   const ready: ReadyFrame = {
     kind: 'ready',
@@ -118,6 +140,19 @@ describe('the sandbox level', () => {
     expect(level.missing.every(({ how }) => how.length > 10)).toBe(true);
     expect(refuseLevel(level)).toMatchObject({ error: { code: 'SANDBOX_LEVEL_UNREACHED' } });
     expect(refuseLevel({ ...level, wanted: 'best' })).toBeUndefined();
+  });
+
+  test('lists a missing system call filter, which `strict` does not require', () => {
+    const level = levelOf({ ...ready, os: { ...os, isFiltered: false } }, reached);
+    expect(level).toMatchObject({
+      systemCallFilter: false,
+      missing: [{ layer: 'system call filter' }],
+    });
+    expect(refuseLevel(level)).toBeUndefined();
+    const weaker = levelOf({ ...ready, os: { ...os, isFiltered: false, user: 0 } }, reached);
+    expect(refuseLevel(weaker)).toMatchObject({
+      error: { details: { missing: ['unprivileged user'] } },
+    });
   });
 
   test('names the command that installs bubblewrap if it is missing', () => {

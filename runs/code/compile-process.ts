@@ -1,10 +1,11 @@
 /**
- * The worker thread of `compileCode`. It replaces the types in a function body with spaces, which
+ * The parser process of `compileCode`. It replaces the types in a function body with spaces, which
  * keeps every position, and checks the syntax and the shape of what remains. It marks the promises
  * that the code drops, so that the run waits for them.
  */
 import { type FunctionDeclaration, type Node, Parser, type Statement } from 'acorn';
 import { CODE_AWAITED, type CodeProblem } from '../../contracts/index.ts';
+import { serveJobs } from '../../host/serve-jobs.ts';
 import { withoutTypes } from '../../skills/bundler/without-types.ts';
 import { droppedPromises } from './dropped-promises.ts';
 
@@ -30,7 +31,7 @@ const BodyParser = Parser.extend(
     },
 );
 
-export default function compile(source: string): Compiled {
+function compile(source: string): Compiled {
   try {
     const text = withoutTypes(`${PREFIX}${source}${SUFFIX}`);
     const [whole] = BodyParser.parse(text, { ecmaVersion: 'latest' }).body;
@@ -38,7 +39,7 @@ export default function compile(source: string): Compiled {
     const line = text.slice(0, whole?.end).split('\n').length - 1;
     return { problem: { message: 'This } closes no block.', line } };
   } catch (thrown) {
-    // Any other error has corrupted the parser's memory, so the thread must be replaced.
+    // Any other error has corrupted the parser's memory, so the process must be replaced.
     if (!(thrown instanceof SyntaxError)) process.exit(1);
     return { problem: problemOf(thrown, source) };
   }
@@ -77,3 +78,5 @@ function positionOf(error: SyntaxError): { line: number; column: number } | unde
   const [, indent = ''] = /^([ \t]*)\^+$/m.exec(error.stack ?? '') ?? [];
   return line === undefined ? undefined : { line: Number(line), column: indent.length };
 }
+
+serveJobs<string>((source) => JSON.stringify(compile(source)));

@@ -1,0 +1,53 @@
+/** The confined process that builds uploaded source files: which packages it finds, and whom it serves. */
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, expect, it, vi } from 'vitest';
+import { valueIn } from '../../../contracts/index.ts';
+import { realProcesses } from '../../../host/index.ts';
+import { decompress, SourceBuilder } from '../../../skills/index.ts';
+import { workflowSource } from '../../support/tenants.ts';
+
+const project = realpathSync(mkdtempSync(join(tmpdir(), 'skein-project-')));
+const builder = new SourceBuilder();
+afterAll(() => {
+  builder.close();
+  rmSync(project, { recursive: true });
+});
+
+function addPackage(folder: string, code: string, dependencies: object, linkedAt: string): void {
+  const [real, link] = [join(project, folder), join(project, linkedAt)];
+  for (const each of [real, dirname(link)]) mkdirSync(each, { recursive: true });
+  writeFileSync(join(real, 'package.json'), JSON.stringify({ type: 'module', dependencies }));
+  writeFileSync(join(real, 'index.js'), code);
+  symlinkSync(real, link);
+}
+
+it('bundles a workspace package with its dependencies, which are linked as pnpm links them', async () => {
+  const store = 'node_modules/.pnpm/outer@1/node_modules';
+  addPackage('packages/sdk', "export * from 'outer';", { outer: '1' }, 'node_modules/sdk');
+  addPackage(
+    `${store}/outer`,
+    "export * from 'inner';",
+    { inner: '1' },
+    'packages/sdk/node_modules/outer',
+  );
+  addPackage('vendor/inner', "export const word = 'innermost';", {}, `${store}/inner`);
+  const files = { 'a.ts': `${workflowSource('a', 'return word;')}\nimport { word } from 'sdk';` };
+  const { code } = valueIn(
+    await builder.build({ tenant: 'acme', files, packages: ['sdk'], project }),
+  );
+  expect(JSON.stringify(await decompress(code))).toContain('innermost');
+});
+
+it('keeps its process for the same tenant, and starts another for the next', async () => {
+  const files = { 'a.ts': workflowSource('a', 'return 1;') };
+  const build = async (tenant: string) =>
+    valueIn(await builder.build({ tenant, files, packages: [], project }));
+  const first = await build('acme');
+  using starts = vi.spyOn(realProcesses, 'start');
+  expect(await build('acme')).toEqual(first);
+  expect(starts).toHaveBeenCalledTimes(0);
+  expect(await build('globex')).toEqual(first);
+  expect(starts).toHaveBeenCalledTimes(1);
+});
