@@ -6,6 +6,7 @@ import { counted, ERROR_TABLE } from '../../contracts/index.ts';
 import { realProcesses } from '../../host/index.ts';
 import { DEGRADED, withoutStorageFull } from '../../runtime/index.ts';
 import { type SandboxLevel, startSandbox } from '../../sandbox/index.ts';
+import { probeSourceBuilder } from '../../skills/index.ts';
 import { type GroupNode, partsOf } from '../../supervisor/index.ts';
 import {
   type Check,
@@ -17,6 +18,7 @@ import {
   skipped,
   warn,
 } from './check.ts';
+import { lacksFixes, SECURITY_RELEASES } from './security-releases.ts';
 
 const RECENT_MS = 10 * 60_000;
 
@@ -42,14 +44,22 @@ export const sandboxCheck: Check = {
   },
 };
 
-function checkSandboxLevel(level: SandboxLevel): Finding {
+async function checkSandboxLevel(level: SandboxLevel): Promise<Finding> {
   const { isolatedVm, permissions, missing } = level;
   if (!permissions)
     return fail(
       'host processes run without Node’s permission model',
       'Use a supported Node: see docs/guides/install.md.',
     );
-  const reached = `isolated-vm ${isolatedVm} sandboxes in ${enclosureOf(level)}`;
+  const filter = level.systemCallFilter ? ' with a system call filter' : '';
+  const reached = `isolated-vm ${isolatedVm} sandboxes in ${enclosureOf(level)}${filter}`;
+  if (lacksFixes('isolatedVm', isolatedVm))
+    return warn(
+      `${reached}, but lacks the fixes of ${SECURITY_RELEASES.isolatedVm}`,
+      'Run `npm install isolated-vm@7`, and restart the node.',
+    );
+  const ofBundler = await checkBundler(level);
+  if (ofBundler) return ofBundler;
   const [first] = missing;
   if (first)
     return warn(
@@ -57,6 +67,23 @@ function checkSandboxLevel(level: SandboxLevel): Finding {
       `For ${first.layer}: ${first.how}`,
     );
   return ok(`${reached}, all isolation layers active`);
+}
+
+/** The bundler needs more files than a host, so on some installations it starts only in a weaker confinement. */
+async function checkBundler({ missing }: SandboxLevel): Promise<Finding | undefined> {
+  const advice =
+    'Check that every user can read the folders of Skein and its packages, and that the temporary folder is writable.';
+  const probed = await probeSourceBuilder();
+  if (!probed.ok)
+    return warn(`uploaded source files cannot be built: ${probed.error.message}`, advice);
+  const lost = probed.value.missing
+    .map(({ layer }) => layer)
+    .filter((name) => !missing.some(({ layer }) => layer === name));
+  if (lost.length === 0) return undefined;
+  return warn(
+    `uploaded source files are built without these layers of a sandbox host: ${lost.join(', ')}`,
+    advice,
+  );
 }
 
 const enclosureOf = ({ enclosure, namespaces }: SandboxLevel): string =>

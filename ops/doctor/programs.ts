@@ -1,15 +1,16 @@
-/** Checks the programs that a node needs: an unrestricted Node.js, and nats-server. */
+/** Checks the programs that a node needs: an unrestricted, patched Node.js, and nats-server. */
 
 import { NATS_VERSIONS } from '../../contracts/index.ts';
 import { findProgram, operatingSystem } from '../../host/index.ts';
 import { type Check, fail, ok, skipped, warn } from './check.ts';
+import { lacksFixes, SECURITY_RELEASES } from './security-releases.ts';
 
 const NODE_MAJOR_MIN = 26;
 
 export const nodeVersionCheck: Check = {
   layer: 'node version',
   needs: [],
-  run: async () => {
+  run: async ({ status, asked = [] }) => {
     const { versions, permission } = process;
     const major = Number(versions.node.split('.')[0]);
     if (major < NODE_MAJOR_MIN)
@@ -24,6 +25,19 @@ export const nodeVersionCheck: Check = {
       return fail(
         `Node ${versions.node} runs under --permission without ${denied.join(', ')}`,
         'Start Node without --permission. Sandboxes set their own permissions, and need child processes, worker threads and an addon.',
+      );
+    // A node keeps the Node.js that it was started with, which may be older than this command's.
+    const users = [...asked, { name: 'the node', status }].map((each) => ({
+      name: each.name,
+      version: each.status?.sandboxes[0]?.level.node.replace(/^v/, ''),
+    }));
+    const outdated = [...users, { name: 'this command', version: versions.node }].find(
+      ({ version }) => lacksFixes('node', version),
+    );
+    if (outdated)
+      return warn(
+        `${outdated.name} runs on Node ${outdated.version}, which lacks the security fixes of ${SECURITY_RELEASES.node}`,
+        `Install the newest Node ${NODE_MAJOR_MIN}, and restart each node. See docs/internals/security.md#patching.`,
       );
     const flags = process.execArgv.filter((flag) => !flag.startsWith('--disable-warning'));
     return ok(`Node ${versions.node}${flags.length > 0 ? ` with ${flags.join(' ')}` : ''}`);
