@@ -54,8 +54,8 @@ metrics:
   port: 9464
 
 sandbox:
-  # true: each sandbox host gets its own namespaces and file system. This needs the seccomp profile
-  # on every Kubernetes node, and support for user namespaces.
+  # true: each sandbox host gets its own namespaces, file system and system call filter. This needs
+  # the seccomp profile on every Kubernetes node, and support for user namespaces.
   # false: the pod meets the "restricted" Pod Security Standard, and the sandbox has fewer layers.
   namespaces: true
   # Where deploy/seccomp.json is installed, relative to the kubelet's seccomp folder.
