@@ -93,6 +93,8 @@ export interface ExecutionRequest {
   readonly stopsAtLimit?: boolean;
   /** See `RunRequest.yieldsHost`. */
   readonly yieldsHost?: boolean;
+  /** See `RunRequest.compartments`. */
+  readonly compartments?: readonly number[];
   /** Set by the pool for a call that may run in a batch, or be declined; see `RunQueue.offer`. */
   readonly isOffered?: true;
 }

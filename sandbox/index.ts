@@ -42,6 +42,7 @@ export { fileText } from './files/serve-file.ts';
 export { type WorkspaceOwner, Workspaces } from './files/workspaces.ts';
 export { type ActorTurnHandler, compileActorTurn } from './guest/actor-turn.ts';
 export { GUEST_ENCODE } from './guest/encode.ts';
+export { memoryClassOf, SHARED_HOST } from './hosts/host-limits.ts';
 export type { HostAtWork, LeasedHost as HostProcess } from './hosts/host-process.ts';
 export { endingOfSettlement, guestConfig } from './isolate/guest-messages.ts';
 export { SKILL_FILE, scriptOf } from './isolate/module-as-script.ts';

@@ -205,7 +205,8 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
       const queue: RunQueue = new RunQueue({
         ports,
         resources,
-        lease: (needed) => lease(tenant, needed, tier),
+        lease: (needed, isSpare) =>
+          lease(tenant, needed, isSpare && tier === 'shared' ? 'jit' : tier),
         onClose: () => queues.delete(queue),
       });
       queues.add(queue);

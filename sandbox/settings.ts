@@ -5,9 +5,9 @@ import type { SandboxLevelSetting, SkillManifest } from '../contracts/index.ts';
 /**
  * How a host runs. `jitless` disables V8's compilers, for the least trusted skills. `plain` is
  * unsandboxed, for skills that an operator has allowed by name. `compact` is `jit` with a smaller
- * heap, for workflows.
+ * heap, for workflows. `shared` is `compact` with a compartment for each package of a deployment.
  */
-export type Tier = 'jit' | 'compact' | 'jitless' | 'plain';
+export type Tier = 'jit' | 'compact' | 'shared' | 'jitless' | 'plain';
 
 /** How strictly skills are confined. */
 export interface SandboxSettings {

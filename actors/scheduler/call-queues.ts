@@ -1,12 +1,14 @@
 /** The calls that wait for a sandbox host, by tenant and workload. */
 import { identityOf } from '../../contracts/schemas.ts';
+import type { SandboxSettings } from '../../sandbox/index.ts';
 import type { Invocation } from '../execution.ts';
-import type { Queue, QueuedCall, Tenant, Workload } from './model.ts';
+import type { Queue, QueuedCall, Slot, Tenant, Workload } from './model.ts';
 import { RecentUsage } from './recent-usage.ts';
+import { sharingKeyOf } from './shared-hosts.ts';
 
 const MIB = 1024 * 1024;
 /** What a busy host needs beside the memory of its call: the process, compiled code and garbage. */
-const HOST_OVERHEAD_MIB = 64;
+export const HOST_OVERHEAD_MIB = 64;
 const CPU_HALF_LIFE_MS = 2_000;
 const STARTS_HALF_LIFE_MS = 5_000;
 const USES_HALF_LIFE_MS = 60_000;
@@ -32,9 +34,15 @@ export class CallQueues {
   readonly queues = new Set<Queue>();
   readonly #tenants = new Map<string, Tenant>();
   readonly #workloads = new Map<string, Workload>();
+  readonly #sharedSlots = new Map<string, Set<Slot>>();
+  readonly #sandbox: SandboxSettings | undefined;
   #size = 0;
   #latest: { readonly tenant: Tenant; readonly atMs: number } | undefined;
   #contendedUntilMs = -Infinity;
+
+  constructor(sandbox?: SandboxSettings) {
+    this.#sandbox = sandbox;
+  }
 
   get size(): number {
     return this.#size;
@@ -101,6 +109,9 @@ export class CallQueues {
       if (isUnused) this.#workloads.delete(key);
       else this.#tenants.set(tenant.name, tenant);
     }
+    const inUse = new Set(this.#workloads.values().map(({ sharedSlots }) => sharedSlots));
+    for (const [key, slots] of this.#sharedSlots)
+      if (!inUse.has(slots)) this.#sharedSlots.delete(key);
     return this.#workloads.size > 0;
   }
 
@@ -122,6 +133,8 @@ export class CallQueues {
       isLane: invocation.lane !== undefined,
       isCompact: invocation.isCompact === true,
       slots: new Set(),
+      sharedSlots: this.#sharedSlotsOf(invocation),
+      apartUntilMs: -Infinity,
       queues: new Map(),
       reservedBytes: 0,
       servedAtMs: sinceMs,
@@ -129,6 +142,11 @@ export class CallQueues {
     };
     this.#workloads.set(key, workload);
     return workload;
+  }
+
+  #sharedSlotsOf(invocation: Invocation): Set<Slot> | undefined {
+    const key = sharingKeyOf(invocation, this.#sandbox);
+    return key === undefined ? key : this.#sharedSlots.getOrInsertComputed(key, () => new Set());
   }
 
   #tenantOf(name: string): Tenant {

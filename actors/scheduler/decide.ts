@@ -16,8 +16,16 @@ import {
   type Slot,
   type Workload,
 } from './model.ts';
-import { chargedBytes, judge, leastLoaded, mayHoldHost, type Verdict } from './residency.ts';
+import {
+  chargedBytes,
+  judge,
+  leastLoaded,
+  mayHoldHost,
+  reservedBytesIn,
+  type Verdict,
+} from './residency.ts';
 import { threadsToScaleOn } from './scale-out.ts';
+import { crowdedHost, hostToBorrow } from './shared-hosts.ts';
 
 /** Tenants with fewer recent starts than this are equal, and are served in order of arrival. */
 const NEGLIGIBLE_STARTS = 2;
@@ -36,6 +44,10 @@ interface HostRequest {
 /** Returns the next thing to do, or undefined if everything that is queued has to wait. */
 export function decide(situation: Situation): Decision | undefined {
   const permits = new CpuPermits(situation);
+  for (const queue of situation.queues) {
+    const slot = crowdedHost(queue, threadsFor(queue, situation), situation, permits);
+    if (slot) return { kind: 'unshare', slot };
+  }
   const start = nextStart(situation, permits);
   return typeof start === 'object' ? start : nextRun(situation, permits, start === 'hold');
 }
@@ -86,7 +98,7 @@ function neededHosts(situation: Situation): readonly HostRequest[] {
     const { workload } = queue;
     const threads = threadsFor(queue, situation);
     const own = [...workload.slots].filter(({ thread }) => threads.includes(thread));
-    if (own.some(isServing)) continue;
+    if (own.some(isServing) || hostToBorrow(workload, threads, situation.nowMs)) continue;
     const slot = own.find((each) => !hasHost(each) && !isFull(each));
     const { sinceMs } = firstCallOf(queue);
     requests.push({ workload, threads: slot ? [slot.thread] : threads, sinceMs, slot });
@@ -123,12 +135,12 @@ function nextRun(
   candidates.sort((a, b) => a.usage - b.usage || a.turnMs - b.turnMs || a.sinceMs - b.sinceMs);
   for (const { run, sinceMs } of candidates) {
     const { slot } = run;
-    const bytes = missingBytes(slot);
+    const bytes = missingBytes(run);
     if (bytes <= 0) return run;
     const verdict = judge(situation, { bytes, sinceMs, slot });
     if (verdict.kind === 'fits') return run;
     if (verdict.kind === 'skip') continue;
-    return evictionIn(verdict) ?? candidates.find((each) => missingBytes(each.run.slot) <= 0)?.run;
+    return evictionIn(verdict) ?? candidates.find((each) => missingBytes(each.run) <= 0)?.run;
   }
   return undefined;
 }
@@ -136,19 +148,27 @@ function nextRun(
 /** Finds the slot with the fewest calls that can take the first call of a queue. */
 function runOf(queue: Queue, situation: Situation, permits: CpuPermits): Run | undefined {
   const { workload } = queue;
-  if (workload.slots.size === 0) return undefined;
   const threads = threadsFor(queue, situation);
+  const borrowed = hostToBorrow(workload, threads, situation.nowMs);
+  const slots = borrowed?.calls.size === 0 ? new Set([borrowed]) : workload.slots;
+  if (slots.size === 0) return undefined;
   const hasPermit = permits.isFreeFor(workload);
   // Batches keep a slot busy, so they would starve the calls of any queue that needs its permit.
   const mayOffer = firstCallOf(queue).isBatchable && workload.queues.size === 1;
   let best: Run | undefined;
-  for (const slot of workload.slots) {
+  for (const slot of slots) {
     if (slot.host !== 'ready' || !threads.includes(slot.thread) || isFull(slot)) continue;
     const isOffered = mayOffer && takesBatches(slot);
     const joinsBatch = isOffered && (hasPermit || slot.assigned % BATCH_CALLS !== 0);
     const canTake = slot.computesSinceMs === undefined ? hasPermit : joinsBatch;
     if (canTake && slot.calls.size < (best?.slot.calls.size ?? Infinity))
-      best = { kind: 'run', queue, slot, isOffered, mayHold: mayHoldHost(situation, slot) };
+      best = {
+        kind: 'run',
+        queue,
+        slot,
+        isOffered,
+        mayHold: mayHoldHost(situation, slot, workload),
+      };
   }
   return best;
 }
@@ -157,7 +177,8 @@ function runOf(queue: Queue, situation: Situation, permits: CpuPermits): Run | u
 const takesBatches = ({ batching, calls }: Slot): boolean =>
   batching.allowBatches && calls.size < 2 * BATCH_CALLS;
 
-const missingBytes = (slot: Slot): number => slot.workload.reservedBytes - chargedBytes(slot);
+const missingBytes = ({ slot, queue }: Run): number =>
+  reservedBytesIn(slot, queue.workload) - chargedBytes(slot);
 
 const isFull = ({ calls }: Slot): boolean => calls.size >= LIMITS.callsOfOneHost;
 

@@ -23,7 +23,7 @@ export interface Tenant {
   queuedCalls: number;
 }
 
-/** The calls that can share a host: those of one package, tenant and lane. */
+/** The calls that can be in one host at the same time: those of one package, tenant and lane. */
 export interface Workload {
   readonly key: string;
   /** The key without the lane. */
@@ -34,6 +34,10 @@ export interface Workload {
   readonly isLane: boolean;
   readonly isCompact: boolean;
   readonly slots: Set<Slot>;
+  /** The shared hosts of its deployment, if it may use them. */
+  readonly sharedSlots: Set<Slot> | undefined;
+  /** Until then it has hosts of its own, because it has disturbed a shared one. */
+  apartUntilMs: number;
   /** The queues that have calls, by the threads that those avoid. */
   readonly queues: Map<string, Queue>;
   /** The memory that a host is promised while it has a call. */
@@ -66,9 +70,33 @@ export interface QueuedCall {
   readonly refuse: (execution: Execution) => void;
 }
 
+/** A workload that has a compartment in a shared host. */
+export interface Resident {
+  readonly program: string;
+  readonly compartment: number;
+  /** One of its calls has ended there. */
+  isLoaded: boolean;
+}
+
+/** The state of a host that several workloads of a deployment share. */
+export interface Sharing {
+  /** By the key of their workload. */
+  readonly residents: Map<string, Resident>;
+  /** The number of compartments that it has ever had. */
+  compartments: number;
+  /** When it last got a call while it had none. */
+  busySinceMs: number;
+  /** How long calls have waited for it. */
+  readonly delaysMs: RecentUsage;
+}
+
 /** A skill actor, with its sandbox host and its calls in flight. */
 export interface Slot {
-  readonly workload: Workload;
+  /** A shared host changes its workload while it has no calls. */
+  workload: Workload;
+  sharing?: Sharing | undefined;
+  /** The workload's compartment in a host that was shared before. */
+  compartment?: number | undefined;
   readonly thread: ThreadName;
   /**
    * A slot whose calls only wait can lose its host, and is then `released`. It is `wanted` once one of
@@ -126,7 +154,9 @@ export type Decision =
       /** The slot that gets the host. Default: a new one. */
       readonly slot: Slot | undefined;
     }
-  | { readonly kind: 'evict'; readonly slot: Slot };
+  | { readonly kind: 'evict'; readonly slot: Slot }
+  /** The slot's workload keeps the host, and the others that shared it need another. */
+  | { readonly kind: 'unshare'; readonly slot: Slot };
 
 export const firstCallOf = ({ calls }: Queue): QueuedCall => calls[0] as QueuedCall;
 

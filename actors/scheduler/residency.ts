@@ -3,8 +3,9 @@
  * counts with all that the call may allocate, so code within its limits cannot exceed the budget.
  */
 import type { ThreadName } from '../../contracts/index.ts';
+import { HOST_OVERHEAD_MIB } from './call-queues.ts';
 import { isInLongCall } from './cpu-permits.ts';
-import { hasHost, hasSibling, type Situation, type Slot } from './model.ts';
+import { hasHost, hasSibling, type Situation, type Slot, type Workload } from './model.ts';
 
 /** A host that was used within this time is likely to be needed again. */
 const IN_USE_MS = 2_000;
@@ -48,7 +49,13 @@ export type Verdict =
 /** Returns the slot's part of the memory budget. */
 export function chargedBytes(slot: Slot): number {
   if (!hasHost(slot)) return 0;
-  return isActive(slot) ? Math.max(slot.bytes, slot.workload.reservedBytes) : slot.bytes;
+  return isActive(slot) ? Math.max(slot.bytes, reservedBytesIn(slot, slot.workload)) : slot.bytes;
+}
+
+/** Returns the memory that a host is promised for a call. A shared host also holds what its other compartments have. */
+export function reservedBytesIn({ sharing, bytes }: Slot, { reservedBytes }: Workload): number {
+  const hasOthers = sharing !== undefined && sharing.residents.size > 1;
+  return reservedBytes + (hasOthers ? Math.max(0, bytes - HOST_OVERHEAD_MIB * 1024 * 1024) : 0);
 }
 
 /** Whether a host has been idle for so long that it stops without any pressure. */
@@ -130,12 +137,16 @@ function returningBytes({ slots, capacity, nowMs }: Situation, request: Request)
  * Whether a resident turn in this slot may keep its host while it waits. Such hosts cannot be evicted,
  * so they get half of the capacity. The actors that they wait for can then always run.
  */
-export function mayHoldHost({ slots, capacity, threads }: Situation, slot: Slot): boolean {
-  if (slot.workload.skill.manifest.actor?.resident !== true) return false;
+export function mayHoldHost(
+  { slots, capacity, threads }: Situation,
+  slot: Slot,
+  workload: Workload,
+): boolean {
+  if (workload.skill.manifest.actor?.resident !== true) return false;
   if (slot.mayHold && slot.calls.size > 0) return true;
   const holders = [...slots].filter(({ mayHold, calls }) => mayHold && calls.size > 0);
   const hostsMax = Math.min(capacity.hosts, capacity.slotsPerThread * threads.length);
-  const bytes = sumOf(holders) + slot.workload.reservedBytes;
+  const bytes = sumOf(holders) + workload.reservedBytes;
   return holders.length < hostsMax / 2 && bytes <= capacity.memoryBytes / 2;
 }
 

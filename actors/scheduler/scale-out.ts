@@ -35,7 +35,8 @@ export function threadsToScaleOn(
   const own = [...workload.slots].filter(
     (slot) => isServing(slot) && threads.includes(slot.thread),
   );
-  if (own.length === 0 || own.some(({ calls }) => calls.size === 0)) return [];
+  // A shared host that is crowded becomes the workload's own first.
+  if (own.length === 0 || own.some(({ calls, sharing }) => calls.size === 0 || sharing)) return [];
   const without = threads.filter((thread) => !own.some((slot) => slot.thread === thread));
   const hasIdleCore = permits.total.short + permits.total.long < capacity.cores;
   if (without.length > 0 && hasIdleCore && !isContended) return without;

@@ -5,6 +5,7 @@ import { isBatchable } from '../../sandbox/index.ts';
 import type { linesActor } from '../effects/effects-actor.ts';
 import { type Execution, executionOf, type Invocation } from '../execution.ts';
 import type { QueuedCall, Slot } from '../scheduler/model.ts';
+import { compartmentsOf, isLoading } from '../scheduler/shared-hosts.ts';
 import { turnAttributes } from './call-spans.ts';
 import { GRACE_MS, MOVES_MAX, type PoolState } from './pool-state.ts';
 import { type CallEnd, refOf } from './slots.ts';
@@ -43,8 +44,11 @@ export function queuedCall(
   const start = (slot: Slot, isOffered: boolean): void => {
     onStart?.();
     recordPause(trace, SLOT_WAIT, sinceWallMs, clock.wallMs(), turnAttributes(asked, trace));
+    const compartments = compartmentsOf(slot);
     const request = {
       ...asked,
+      ...(compartments && { compartments }),
+      ...(isLoading(slot) && { skill: slot.workload.skill }),
       policyGeneration: state.policyGeneration?.() ?? 0,
       ...(asked.entry?.kind === 'actor' && !slot.mayHold && { yieldsHost: true }),
       ...(isOffered && { isOffered }),
@@ -54,8 +58,9 @@ export function queuedCall(
     const timeoutMs = cpuMs + wallMs + GRACE_MS;
     const answer = ask(refOf(state, slot), 'invoke', request, { timeoutMs });
     ctx.pipeToSelf(answer, 'callOver', (result): CallEnd => {
-      const { execution, hostBytes } = result.kind === 'answered' ? result.value : {};
-      return { call, slot, execution, hostBytes };
+      const { execution, hostBytes, hasOutgrownHost } =
+        result.kind === 'answered' ? result.value : {};
+      return { call, slot, execution, hostBytes, hasOutgrownHost };
     });
     void answer.then(async (result) => {
       // A call that certainly had no effect is sent again: it was declined, or its actor was ending.

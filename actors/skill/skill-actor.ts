@@ -1,4 +1,12 @@
-import { type Processes, type Result, success } from '../../contracts/index.ts';
+import {
+  invariant,
+  LIMITS,
+  type Processes,
+  type Result,
+  type SkillPackage,
+  success,
+} from '../../contracts/index.ts';
+import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
 import { breakableProcesses, realProcesses } from '../../host/index.ts';
 import { type ActorSystem, defineActor } from '../../kernel/index.ts';
 import {
@@ -15,6 +23,8 @@ import { type CallServices, executeCall, type Runner } from './execute-call.ts';
 
 export interface SkillActorArgs extends CallServices {
   readonly isCompact?: boolean;
+  /** The host also executes other packages of the deployment of `skill`. */
+  readonly isShared?: boolean;
   readonly warmHosts: number;
   /** What the thread's warm hosts execute from now on. */
   readonly warmUp?: WarmUp;
@@ -23,24 +33,39 @@ export interface SkillActorArgs extends CallServices {
 
 interface SkillState extends SkillActorArgs {
   readonly calls: Promise<Result<RunQueue>>;
+  /** The package of each compartment of a shared host. */
+  readonly packages: Map<number, SkillPackage>;
 }
 
-/** Runs the calls of one skill for one tenant in a dedicated sandbox host. */
+/** A package is large, so only the first calls of a compartment have it. */
+type SlotRequest = ExecutionRequest & { readonly skill?: SkillPackage };
+
+const SHARED_RESOURCES = { ...DEFAULT_RESOURCES, memoryMiB: LIMITS.workflowMemoryMiB };
+
+/** Runs the calls of one skill or deployment for one tenant in a dedicated sandbox host. */
 export const skillActor = defineActor({
   kind: 'skill',
   initial: (args: SkillActorArgs, ctx): SkillState => ({
     ...args,
     calls: callsOf(args, ctx.system),
+    packages: new Map(),
   }),
   receive: {
     /** Replies with the execution, and with the memory of the actor's hosts after it. */
-    invoke: (state, request: ExecutionRequest, ctx) =>
-      ctx.replyLater(
-        executeCall(state, request, runnerOf(state, request), ctx).then(async (execution) => ({
-          execution,
-          hostBytes: await withCalls(state, (calls) => calls.memoryBytes),
-        })),
-      ),
+    invoke: (state, { skill, ...request }: SlotRequest, ctx) => {
+      const services = servicesOf(state, request, skill);
+      const executed = executeCall(services, request, runnerOf(state, request), ctx);
+      return ctx.replyLater(
+        executed.then(async (execution) => {
+          const calls = await withCalls(state, (queue) => queue);
+          return {
+            execution,
+            hostBytes: calls?.memoryBytes,
+            hasOutgrownHost: calls?.hasOutgrownHost,
+          };
+        }),
+      );
+    },
     /** Starts the sandbox host ahead of the first call, or after `release`. */
     open: (state, _none: undefined, ctx) =>
       ctx.replyLater(withCalls(state, (calls) => calls.open())),
@@ -96,15 +121,38 @@ export function sandboxOf(
   });
 }
 
-async function callsOf(
-  { skill: { manifest }, tenant, warmHosts, warmUp, isCompact, sandbox: settings }: SkillActorArgs,
-  system: ActorSystem,
-): Promise<Result<RunQueue>> {
+async function callsOf(args: SkillActorArgs, system: ActorSystem): Promise<Result<RunQueue>> {
+  const {
+    skill: { manifest },
+    tenant,
+    warmHosts,
+    warmUp,
+    isCompact,
+    isShared,
+    sandbox: settings,
+  } = args;
   const sandbox = await sandboxOf(system, warmHosts, settings);
   if (!sandbox.ok) return sandbox;
+  if (isShared) return success(sandbox.value.queue(tenant, SHARED_RESOURCES, 'shared'));
   const tier = tierOf(manifest, settings, isCompact);
   if (warmUp) sandbox.value.warmWith(warmUp, tier);
   return success(sandbox.value.queue(tenant, resourcesOf(manifest), tier));
+}
+
+/** Returns the services of a call, with the package of its compartment. */
+function servicesOf(
+  state: SkillState,
+  { compartments }: ExecutionRequest,
+  sent: SkillPackage | undefined,
+): CallServices {
+  if (!compartments) return state;
+  const { packages } = state;
+  const [own = 0] = compartments;
+  for (const id of packages.keys()) if (!compartments.includes(id)) packages.delete(id);
+  const skill = packages.get(own) ?? sent;
+  invariant(skill !== undefined, 'the first call of a compartment has its package');
+  packages.set(own, skill);
+  return { ...state, skill };
 }
 
 /** Resolves to undefined if the thread has no sandbox. */

@@ -72,7 +72,7 @@ export const skillPoolActor = defineActor({
     })),
     slots: new Set(),
     refs: new WeakMap(),
-    queued: new CallQueues(),
+    queued: new CallQueues(args.sandbox),
     wanted: new Set(),
     isSweeping: false,
     isCheckScheduled: false,

@@ -14,6 +14,7 @@ import {
   type Slot,
   type Workload,
 } from '../scheduler/model.ts';
+import { enterHost, offerHost, stopSharing } from '../scheduler/shared-hosts.ts';
 import { warmUpFor } from '../workflow/warm-up.ts';
 import { GRACE_MS, MOVES_MAX, type PoolState, refuseAll, unavailable } from './pool-state.ts';
 import type { skillActor } from './skill-actor.ts';
@@ -51,6 +52,7 @@ export function schedule(state: PoolState, ctx: ActorContext): void {
     if (!decision) return awaitChange(state, ctx);
     if (decision.kind === 'run') run(state, decision, nowMs);
     else if (decision.kind === 'start') startHost(state, decision, ctx);
+    else if (decision.kind === 'unshare') stopSharing(decision.slot, nowMs);
     else evict(state, decision.slot, ctx);
   }
 }
@@ -77,7 +79,8 @@ function run(
 ): void {
   const call = state.queued.shift(queue, nowMs);
   if (call.untilMs <= nowMs) return refuseAll([call], CALL_DEADLINE_PASSED);
-  const { workload } = slot;
+  const { workload } = queue;
+  enterHost(slot, workload, call, nowMs);
   workload.servedAtMs = nowMs;
   workload.uses.add(1, nowMs);
   workload.tenant.cpuMs.add(CALL_COST_MS, nowMs);
@@ -148,7 +151,9 @@ function addSlot(
     wasCpuBound: false,
     batching: new BatchHistory(),
   };
-  state.refs.set(slot, ctx.spawnOn(SKILL_ACTOR, args, { thread }));
+  offerHost(slot, nowMs);
+  const isShared = slot.sharing !== undefined;
+  state.refs.set(slot, ctx.spawnOn(SKILL_ACTOR, { ...args, isShared }, { thread }));
   state.slots.add(slot);
   workload.slots.add(slot);
   return slot;
@@ -183,6 +188,7 @@ export function removeSlot(state: PoolState, slot: Slot): void {
   state.slots.delete(slot);
   state.wanted.delete(slot);
   slot.workload.slots.delete(slot);
+  slot.workload.sharedSlots?.delete(slot);
 }
 
 export function recordReport(state: PoolState, report: SlotReport, ctx: ActorContext): void {
@@ -227,10 +233,12 @@ export interface CallEnd {
   readonly execution: Execution | undefined;
   /** The memory of the slot's hosts, which is 0 if they have exited. */
   readonly hostBytes: number | undefined;
+  /** A turn has reached a limit in the slot's shared host. */
+  readonly hasOutgrownHost?: boolean | undefined;
 }
 
 export function recordEnd(state: PoolState, end: CallEnd, ctx: ActorContext): void {
-  const { call, slot, execution, hostBytes } = end;
+  const { call, slot, execution, hostBytes, hasOutgrownHost } = end;
   const nowMs = ctx.clock.monotonicMs();
   slot.calls.delete(call);
   slot.usedAtMs = nowMs;
@@ -241,8 +249,13 @@ export function recordEnd(state: PoolState, end: CallEnd, ctx: ActorContext): vo
   slot.workload.tenant.cpuMs.add(execution?.usage.cpuMs ?? 0, nowMs);
   if (slot.computesSinceMs !== undefined)
     slot.computesSinceMs = slot.calls.size > 0 ? nowMs : undefined;
+  const resident = slot.sharing?.residents.get(slot.workload.key);
+  if (resident && execution) resident.isLoaded = true;
+  // Code that has ended a shared host is likely to end the next one too.
+  if (hostBytes === 0 || execution?.exit || hasOutgrownHost) stopSharing(slot, nowMs);
   // The scheduler replaces a host that has exited, so that the start is charged to the tenant.
-  const isFinished = slot.calls.size === 0 && (slot.host !== 'ready' || hostBytes === 0);
+  const hasLostHost = slot.host !== 'ready' || hostBytes === 0 || hasOutgrownHost === true;
+  const isFinished = slot.calls.size === 0 && hasLostHost;
   if (isFinished && state.slots.has(slot)) retire(state, slot, ctx);
 }
 

@@ -58,16 +58,15 @@ export function simulatedHost(
   return (process) => {
     const send = (frame: object): void => process.write(encodeFrame(JSON.stringify(frame)));
     let run: SimulatedRun | undefined;
-    let skill: SimulatedSkill | undefined;
+    const loaded = new Map<number, SimulatedSkill | undefined>();
     const reader = new FrameReader({
       maxBytes: () => FRAME_BYTES_MAX,
       onFrame: (body) => {
         const frame = JSON.parse(Buffer.from(body).toString()) as NodeFrame;
         if (frame.kind === 'answer') return run?.answer(frame);
-        if (frame.kind === 'module') {
-          skill = skills.get(frame.source);
-          return;
-        }
+        if (frame.kind === 'module')
+          return void loaded.set(frame.compartment ?? 0, skills.get(frame.source));
+        const skill = loaded.get(frame.compartments?.[0] ?? 0);
         run?.suspend();
         if (frame.calls) return void executeBatch(frame, skill, { process, send });
         run = new SimulatedRun(frame, process, send);

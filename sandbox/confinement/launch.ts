@@ -42,12 +42,14 @@ export interface LaunchOptions {
   readonly isJitless?: boolean;
   /** Collects garbage early, which suits the many resident hosts of workflows. */
   readonly isCompact?: boolean;
+  /** The number of compartments for which the data limit has room. Default: 1. */
+  readonly compartments?: number | undefined;
   /** The host's entry point. Defaults to this installation's `host-main`. */
   readonly hostMain?: string;
 }
 
 export function launchSpec(options: LaunchOptions): ProcessSpec {
-  const { memoryClassMiB, isJitless = false } = options;
+  const { memoryClassMiB, isJitless = false, compartments } = options;
   const wrapper = wrapperOf(options);
   const heap = options.isCompact ? COMPACT_HEAP : FAST_HEAP;
   const [file = '', ...args] = [
@@ -63,7 +65,8 @@ export function launchSpec(options: LaunchOptions): ProcessSpec {
     '--allow-net',
     '--no-warnings',
     hostMainOf(options),
-    ...(wrapper.isDataLimited ? [String(dataLimitBytes(memoryClassMiB))] : []),
+    ...(wrapper.isDataLimited ? [String(dataLimitBytes(memoryClassMiB, compartments))] : []),
+    ...(wrapper.isDataLimited && compartments ? [String(compartments)] : []),
   ];
   const env = { ...HOST_ENVIRONMENT, ...heap.env, ...wrapper.env };
   const { holdsStdin, extraInput } = wrapper;
@@ -99,7 +102,7 @@ export const wrapperOf = (options: LaunchOptions): HostWrapper =>
     tools: options.tools,
     confinement: options.confinement ?? NO_CONFINEMENT,
     files: () => hostFiles(options.node ?? process.execPath, hostMainOf(options)),
-    dataLimitBytes: dataLimitBytes(options.memoryClassMiB),
+    dataLimitBytes: dataLimitBytes(options.memoryClassMiB, options.compartments),
     nice: HOST_PRIORITY,
     cgroupProcsFile: options.cgroupProcsFile,
   });

@@ -3,7 +3,7 @@
  * timeouts.
  */
 import { LIMITS, type ResourceContract } from '../../contracts/index.ts';
-import { copyShareMiB, QUANTUM_MS } from '../isolate/run-limits.ts';
+import { copyShareMiB, ISOLATE_DATA_MIB, QUANTUM_MS } from '../isolate/run-limits.ts';
 import { argumentBoundsOf, type CallLimits } from '../protocol/frames.ts';
 import type { JsonBounds } from '../protocol/json-measure.ts';
 import { membersOf, type RunEntry } from '../run/schema-rules.ts';
@@ -19,6 +19,7 @@ const MIB = 1024 * KIB;
 const LARGEST_CLASS_MIB = LIMITS.skillMemoryMiBMax + 256;
 export const MEMORY_CLASSES_MIB = [64, 256, LARGEST_CLASS_MIB] as const;
 
+/** Returns the smallest memory class that fits a contract. */
 export function memoryClassOf(resources: ResourceContract): number {
   const neededMiB = resources.memoryMiB + copyShareMiB(resources);
   return MEMORY_CLASSES_MIB.find((size) => neededMiB <= size) ?? LARGEST_CLASS_MIB;
@@ -39,8 +40,11 @@ const DATA_SLACK_MIB = 128;
  * Returns the value for `prlimit --data`. A 64 MiB contract gives 1,328 MiB, of which 192 MiB are
  * usable.
  */
-export const dataLimitBytes = (memoryClassMiB: number): number =>
-  (HOST_DATA_MIB + DATA_SLACK_MIB + memoryClassMiB) * MIB;
+export const dataLimitBytes = (memoryClassMiB: number, isolates = 1): number =>
+  (HOST_DATA_MIB + DATA_SLACK_MIB + memoryClassMiB + (isolates - 1) * ISOLATE_DATA_MIB) * MIB;
+
+/** A shared host has the memory class of a default workflow, and at most this many compartments. */
+export const SHARED_HOST = { memoryClassMiB: MEMORY_CLASSES_MIB[1], compartments: 8 } as const;
 
 /**
  * Headroom in the memory cgroup. An idle host holds about 80 MiB, of which the kernel charges its

@@ -23,7 +23,12 @@ import {
 } from '../../contracts/index.ts';
 import type { HaltCheck } from '../kill-switch/active-orders.ts';
 import { encodeFrameParts, FrameReader } from '../protocol/frame-codec.ts';
-import { type NodeFrame, parseHostFrame, type ReadyFrame } from '../protocol/frames.ts';
+import {
+  type NodeFrame,
+  parseHostFrame,
+  type ReadyFrame,
+  type RunFrame,
+} from '../protocol/frames.ts';
 import { framePartsOf, splitJson } from '../protocol/long-texts.ts';
 import type { CallUnderWay, HostJob, HostSlot } from '../run/host-job.ts';
 import { HostedRun } from '../run/hosted-run.ts';
@@ -56,6 +61,8 @@ export interface HostProcessOptions {
   readonly timers: Timers;
   readonly spec: ProcessSpec;
   readonly memoryClassMiB: number;
+  /** The process was started with room for several compartments. */
+  readonly isShared?: boolean;
   /** The timeout from process start to `ready`. */
   readonly startMs: number;
   /** Called after exit to learn whether the kernel's OOM killer ended the process. */
@@ -121,8 +128,8 @@ export class HostProcess {
   readonly #strays = new StrayLog();
   /** The number of the run that was suspended for the current one. */
   #suspendedRun: number | undefined;
-  /** The source of the module that the process has loaded. */
-  #source: string | undefined;
+  /** The source of the module that each compartment of the process has loaded. */
+  readonly #sources = new Map<number, string>();
   #readDeadline: TimerHandle | undefined;
   readonly #priority: HostPriority;
   #budget: FrameBudget = IDLE_FRAMES;
@@ -167,7 +174,7 @@ export class HostProcess {
   warmUp(request: WarmUp): void {
     const { skill, resources } = request;
     const terms = { run: 0, resources, loadMs: 0, logs: [], isRepeated: false, holdsHost: false };
-    this.#source = skill.source;
+    this.#sources.set(0, skill.source);
     this.#send({ kind: 'module', source: withoutMap(skill.source) });
     this.#send(runFrameOf(request, terms));
   }
@@ -239,10 +246,14 @@ export class HostProcess {
 
   #execute(job: HostJob, isSpare = false): void {
     const { request } = job;
-    const refusal = this.#refuse(request);
-    if (refusal) return job.refuse(refusal, this.#exit);
+    const { isShared = false } = this.#options;
+    const compartments = isShared ? request.compartments : undefined;
+    const [compartment = 0] = compartments ?? [];
     const { source } = request.skill;
-    const module = source === this.#source ? undefined : withoutMap(source);
+    const isKnown = source === this.#sources.get(compartment);
+    const refusal = this.#refuse(request, isKnown);
+    if (refusal) return job.refuse(refusal, this.#exit);
+    const module = isKnown ? undefined : withoutMap(source);
     this.#suspendedRun = this.#current && this.#runs;
     this.#current?.suspend();
     this.#current = job;
@@ -255,12 +266,15 @@ export class HostProcess {
     void job.enter({
       run: this.#runs,
       isSpare,
+      isShared,
       send: (frame, sent) => {
-        if (module !== undefined && frame.kind === 'run') {
-          this.#source = source;
-          this.#send({ kind: 'module', source: module });
+        const isRun = frame.kind === 'run';
+        if (module !== undefined && isRun) {
+          this.#sources.set(compartment, source);
+          this.#send({ kind: 'module', source: module, ...(compartments && { compartment }) });
         }
-        this.#send(frame, sent && this.#whenRead(sent));
+        const framed = isRun && compartments ? this.#inCompartments(frame, compartments) : frame;
+        this.#send(framed, sent && this.#whenRead(sent));
       },
       processorTimes: () => this.#handle.processorTimes?.(),
       ...(module === undefined ? {} : { loadMs: loadMsOf(module) }),
@@ -274,7 +288,13 @@ export class HostProcess {
     });
   }
 
-  #refuse(request: RunRequest): Result<never> | undefined {
+  /** The host discards every compartment that a run does not list. */
+  #inCompartments(frame: RunFrame, compartments: readonly number[]): RunFrame {
+    for (const id of this.#sources.keys()) if (!compartments.includes(id)) this.#sources.delete(id);
+    return { ...frame, compartments };
+  }
+
+  #refuse(request: RunRequest, isKnown: boolean): Result<never> | undefined {
     const { tenant, skill, resources } = request;
     const unavailable = (reason: string) => failure('SANDBOX_UNAVAILABLE', { reason });
     const halted = this.#options.halted && haltOf(request, this.#options.halted);
@@ -287,7 +307,6 @@ export class HostProcess {
     if (memoryClassOf(resources) > this.memoryClassMiB) {
       return unavailable(`the host process was started for ${this.memoryClassMiB} MiB`);
     }
-    const isKnown = skill.source === this.#source;
     if (!isKnown && Buffer.byteLength(skill.source) > LIMITS.skillSourceBytes) {
       const reason = `its source is larger than ${LIMITS.skillSourceBytes} bytes`;
       return failure('SKILL_REFUSED', { skill: skill.manifest.name, reason });

@@ -25,7 +25,7 @@ import { levelOf, type SandboxLevel } from '../confinement/sandbox-level.ts';
 import type { HaltCheck } from '../kill-switch/active-orders.ts';
 import type { ReadyFrame } from '../protocol/frames.ts';
 import type { Tier } from '../settings.ts';
-import { cgroupLimitBytes } from './host-limits.ts';
+import { cgroupLimitBytes, SHARED_HOST } from './host-limits.ts';
 import { HostProcess, NOT_READY_IN_TIME } from './host-process.ts';
 import { KILLED_AT_START } from './start-failure.ts';
 
@@ -82,7 +82,8 @@ export class HostStarter {
       memoryClassMiB,
       confinement: this.#confinement,
       isJitless: tier === 'jitless',
-      isCompact: tier === 'compact',
+      isCompact: tier === 'compact' || tier === 'shared',
+      compartments: tier === 'shared' ? SHARED_HOST.compartments : undefined,
       hostMain,
       ...(cgroup ? { cgroupProcsFile: cgroup.procsFile } : {}),
     });
@@ -92,6 +93,7 @@ export class HostStarter {
       timers: ports.timers,
       spec: { ...spec, isExpendable: true },
       memoryClassMiB,
+      isShared: tier === 'shared',
       startMs,
       isFiltered: tier !== 'plain' && this.#confinement.isFiltered,
       ...(cgroup ? { wasOutOfMemory: cgroup.wasOutOfMemory } : {}),

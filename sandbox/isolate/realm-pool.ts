@@ -21,13 +21,11 @@ import {
   type Realm,
   savePreludeCache,
 } from './realm.ts';
+import { ISOLATE_DATA_MIB } from './run-limits.ts';
 
 const MIB = 1024 * 1024;
-/**
- * The address space that a new realm needs for its code range, heap and thread. Measured at 523
- * MiB.
- */
-const REALM_DATA_BYTES = 540 * MIB;
+/** The address space that a new realm needs, with a margin. */
+const REALM_DATA_BYTES = (ISOLATE_DATA_MIB + 17) * MIB;
 const POLL_INTERVAL_MS = 1;
 /** After this many polls, the realm is created anyway. */
 const POLLS_MAX = 2_000;
@@ -99,6 +97,14 @@ export class RealmPool {
     } catch {
       // There is no memory for the cache, so the next isolate compiles from source.
     }
+  }
+
+  /** Discards the realm that it holds, with its isolate. */
+  async clear(): Promise<void> {
+    const realm = this.#resident?.realm ?? (await this.#spare);
+    this.#resident = undefined;
+    this.#spare = undefined;
+    if (realm && !realm.isolate.isDisposed) realm.isolate.dispose();
   }
 
   async take(memoryMiB: number, skill: Skill): Promise<Realm> {

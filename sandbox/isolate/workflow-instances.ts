@@ -83,7 +83,7 @@ export class WorkflowInstances {
     return endWith(limit ? { kind: 'limit', limit } : { kind: 'output-too-large', unit: 'bytes' });
   }
 
-  /** Frees the isolate, because a process has room for only one. */
+  /** Frees the isolate, because a compartment has room for only one. */
   discard(): void {
     if (!this.#program) return;
     const { isolate } = this.#program.realm;

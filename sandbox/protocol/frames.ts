@@ -33,6 +33,8 @@ import { parseSplitJson, TEXTS_START } from './long-texts.ts';
 export interface ModuleFrame {
   readonly kind: 'module';
   readonly source: string;
+  /** Default: 0. */
+  readonly compartment?: number | undefined;
 }
 
 /**
@@ -76,6 +78,8 @@ export interface RunFrame {
   readonly calls?: readonly BatchedCall[];
   /** Set if the activations in `input` are of several packages, whose `log` replaces that of the frame. */
   readonly members?: readonly MemberModule[];
+  /** See `RunRequest.compartments`. Default: only 0. */
+  readonly compartments?: readonly number[] | undefined;
   /** For an unsandboxed skill: an ID of the call that is stable across retries. */
   readonly callId?: string;
 }

@@ -26,6 +26,8 @@ export interface HostSlot {
   readonly loadMs?: number;
   /** The host is a queue's spare, which no turn may hold. */
   readonly isSpare?: boolean | undefined;
+  /** The host also keeps the compartments of other packages. */
+  readonly isShared?: boolean;
   /** Kills the host process. The job is notified through `hostEnded`. */
   readonly endHost: (exit: SandboxExit) => void;
 }

@@ -117,6 +117,8 @@ const LIMIT_CODES = new Set([
 export class HostedRun implements HostJob {
   readonly report: Promise<RunReport>;
   readonly request: RunRequest;
+  /** Set once the run has reached a limit in a shared host. */
+  needsOwnHost = false;
   readonly #ports: HostedRunPorts;
   readonly #settle: (report: RunReport) => void;
   readonly #recorder: EffectRecorder;
@@ -424,7 +426,7 @@ export class HostedRun implements HostJob {
    * host.
    */
   hostEnded(exit: SandboxExit): void {
-    if (this.#settled) return;
+    if (this.#settled || this.#leavesSharedHost(exit.kind)) return;
     const isLost = exit.kind === 'killed' && this.#ports.changed && !this.#isPlain;
     if (!isLost) return this.refuse(exitFailure(exit, this.#facts), exit);
     if (this.#phase.kind === 'waiting') {
@@ -438,6 +440,21 @@ export class HostedRun implements HostJob {
     notifyListener(this.request, ({ onHostLost }) => onHostLost?.());
     this.leaveHost();
     this.#ports.changed?.();
+  }
+
+  /**
+   * A shared host has less free memory than one of the actor's own, and spends more CPU time on garbage. No turn
+   * may fail for that, so one that reaches a limit there is executed again. Lanes and batches have their own retries.
+   */
+  #leavesSharedHost(limit: SandboxExit['kind']): boolean {
+    const { changed } = this.#ports;
+    const isTurn = this.request.entry?.kind === 'actor' && !this.#batch;
+    const isInDoubt = this.#slot?.isShared && (limit === 'cpu' || limit === 'heap');
+    if (!isTurn || !isInDoubt || !this.isComputing || !changed) return false;
+    this.needsOwnHost = true;
+    this.leaveHost();
+    changed();
+    return true;
   }
 
   get #inFlight(): number {
@@ -640,6 +657,9 @@ export class HostedRun implements HostJob {
   }
 
   #receiveDone({ ending, cpuMs, heapBytes, limitTouched, isBroken }: DoneFrame): void {
+    // The run learns of the exit, and decides then whether it has failed.
+    if (ending.kind === 'limit' && this.#slot?.isShared && this.request.entry?.kind === 'actor')
+      return this.#slot.endHost({ kind: ending.limit });
     const result = resultOf(redactedEnding(ending, this.#secrets), this.#facts);
     const missing = ending.kind === 'limit' ? undefined : this.#replayer?.missing();
     if (missing) return this.#diverged(missing);

@@ -3,7 +3,8 @@
  * share a CPU: one executes, and it yields the host while it waits for an answer. Ten slow requests
  * therefore do not need ten processes. Short calls that were offered go to the host in batches.
  *
- * A resident turn holds the host while it waits. The other calls then share a spare host.
+ * A resident turn holds the host while it waits. The other calls then share a spare host, which also
+ * executes a turn again that has reached a limit in a shared host.
  */
 import {
   failure,
@@ -27,7 +28,10 @@ export interface RunQueueOptions {
   /** The limits for which hosts are leased, until a call needs more memory. */
   readonly resources?: ResourceContract | undefined;
   /** Leases a host process when the queue has no live one. */
-  readonly lease: (resources: ResourceContract | undefined) => Promise<Result<LeasedHost>>;
+  readonly lease: (
+    resources: ResourceContract | undefined,
+    isSpare: boolean,
+  ) => Promise<Result<LeasedHost>>;
   readonly onClose: () => void;
 }
 
@@ -37,6 +41,8 @@ const DECLINED = failure('SANDBOX_UNAVAILABLE', { reason: 'the call was not run 
 
 /** Executes the calls of one skill in a shared host process. */
 export class RunQueue {
+  /** Set once a turn has had to leave the queue's shared host. */
+  hasOutgrownHost = false;
   readonly #options: RunQueueOptions;
   /** The unfinished runs, in arrival order. */
   readonly #runs = new Set<HostedRun>();
@@ -59,7 +65,7 @@ export class RunQueue {
     this.#resources = options.resources;
     this.#spare = new SpareHost({
       timers: options.ports.timers,
-      lease: () => this.#tryLease(),
+      lease: () => this.#tryLease(true),
       changed: () => this.#schedule(),
     });
   }
@@ -96,7 +102,11 @@ export class RunQueue {
 
   #add(request: RunRequest): HostedRun {
     const { clock, timers } = this.#options.ports;
-    const run = new HostedRun(request, { clock, timers, changed: () => this.#schedule() });
+    const changed = (): void => {
+      this.hasOutgrownHost ||= run.needsOwnHost;
+      this.#schedule();
+    };
+    const run: HostedRun = new HostedRun(request, { clock, timers, changed });
     if (this.#isClosed) run.endAs(KILLED);
     this.#expected = Math.max(0, this.#expected - 1);
     this.#runs.add(run);
@@ -152,9 +162,9 @@ export class RunQueue {
     return this.#opening;
   }
 
-  #tryLease(): Promise<Result<LeasedHost>> {
+  #tryLease(isSpare = false): Promise<Result<LeasedHost>> {
     return this.#options
-      .lease(this.#resources)
+      .lease(this.#resources, isSpare)
       .catch((thrown) => failure('SANDBOX_UNAVAILABLE', { reason: reasonOf(thrown) }));
   }
 
@@ -210,13 +220,17 @@ export class RunQueue {
   /** A re-execution is left to the spare host if there is one, because it would displace a resident realm. */
   #firstRunnable(): HostedRun | undefined {
     const hasSpare = this.#spare.isAlive;
-    return this.#runs.values().find((run) => run.isRunnable && !(hasSpare && run.isRepeated));
+    return this.#runs
+      .values()
+      .find((run) => run.isRunnable && !run.needsOwnHost && !(hasSpare && run.isRepeated));
   }
 
   #scheduleSpare(isHeld: boolean): void {
     const spare = this.#spare;
-    if (spare.isComputing || !(isHeld || spare.isAlive)) return;
-    const next = this.#runs.values().find((run) => run.isRunnable && (isHeld || run.isRepeated));
+    if (spare.isComputing || !(isHeld || spare.isAlive || this.hasOutgrownHost)) return;
+    const isForSpare = (run: HostedRun): boolean =>
+      isHeld || run.needsOwnHost || (spare.isAlive && run.isRepeated);
+    const next = this.#runs.values().find((run) => run.isRunnable && isForSpare(run));
     if (!next) return isHeld ? this.#announceCapacity() : undefined;
     // A call that may have started must not be declined, because it would be sent again.
     this.#offered.delete(next);

@@ -104,6 +104,8 @@ export interface RunRequest {
   readonly mayReuseContext?: true;
   /** Hosts are scarce, so a resident turn must not keep its host while it waits. */
   readonly yieldsHost?: boolean;
+  /** In a shared host, the ID of the compartment for this run, and then those of the others that the host keeps. */
+  readonly compartments?: readonly number[] | undefined;
   readonly effects: HostEffects;
   /** Answers the storage reads of an actor's turn. Without it they are denied. */
   readonly readStorage?: ((requests: Json) => Promise<Result<Json>>) | undefined;

@@ -8,15 +8,17 @@ import { startNode, temporaryFolder, unwrap } from '../../runs/parts/skein.ts';
 import type { Run } from './load.ts';
 
 const increment = (count: number): number => count + 1;
+const add = (value: { readonly count: number }): object => ({ ...value, count: value.count + 1 });
 const slow = (): Promise<null> => delay(1_000, null);
 
 export interface Bench {
   readonly node: SkeinNode;
+  readonly folder: string;
   /** Registers a workflow. `body` is the body of its function, with `ctx` and `input`. */
   readonly register: (name: string, body: string) => Promise<void>;
 }
 
-/** The node's tools are `increment`, and `slow`, which takes a second. */
+/** The node's tools are `increment`, `add`, which does the same to a field, and `slow`, which takes a second. */
 export async function withNode<T>(
   measure: (bench: Bench) => Promise<T>,
   options: Partial<NodeOptions> = {},
@@ -25,7 +27,7 @@ export async function withNode<T>(
   const folder = temporaryFolder(cleanup);
   const node = await startNode({
     dataDir: join(folder, 'data'),
-    tools: { increment, slow },
+    tools: { increment, add, slow },
     ...options,
   });
   cleanup.defer(() => node.close());
@@ -38,7 +40,7 @@ export async function withNode<T>(
     );
     unwrap(await node.register(unwrap(await node.describe(file))));
   };
-  return await measure({ node, register });
+  return await measure({ node, folder, register });
 }
 
 /** The index makes the code of each tenant and type differ. */
@@ -54,15 +56,19 @@ function checked(execute: (index: number, input: number) => Promise<Result<unkno
   };
 }
 
-/** Each tenant submits its own script. */
-export const scriptsOn = (node: SkeinNode): Run =>
-  checked((index, input) =>
-    node.runCode(bodyOf('tools.increment(count)', index), {
-      tools: { increment },
+/** Each tenant submits its own script. With `padding`, that text goes to each tool and comes back. */
+export function scriptsOn(node: SkeinNode, padding = ''): Run {
+  const call = padding
+    ? `tools.add({ count, padding: 'x'.repeat(${padding.length}) }).then((sum) => sum.count)`
+    : 'tools.increment(count)';
+  return checked((index, input) =>
+    node.runCode(bodyOf(call, index), {
+      tools: padding ? { add } : { increment },
       input,
       tenant: `tenant-${index}` as TenantId,
     }),
   );
+}
 
 /** Registers `count` workflows, which one tenant runs. */
 export async function workflowsOn({ node, register }: Bench, count: number): Promise<Run> {
