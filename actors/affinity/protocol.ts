@@ -105,7 +105,10 @@ const RequestSchema = Type.Object(
       ),
     ]),
     input: Type.Unknown(),
-    grants: Type.Object({ log: flag, clock: flag, random: flag }, closed),
+    grants: Type.Object(
+      { log: flag, clock: flag, random: flag },
+      { additionalProperties: Type.Literal(false) },
+    ),
     withheld: Type.Optional(Type.Record(text, text)),
     resources: Type.Object(
       Object.fromEntries(Object.keys(DEFAULT_RESOURCES).map((name) => [name, amount])),

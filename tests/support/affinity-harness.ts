@@ -4,6 +4,7 @@
  */
 import { callPool } from '../../actors/durable/pool-call.ts';
 import {
+  contractOf,
   delegateActor,
   kvActor,
   processesOf,
@@ -20,7 +21,6 @@ import {
   simulatedProcesses,
 } from '../../chaos/environment/index.ts';
 import { skeinError, sleep, valueIn } from '../../contracts/index.ts';
-import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
 import { settled, testCluster } from '../../entry/testing.ts';
 import { defineActor, provideModule } from '../../kernel/index.ts';
 import { packageOf } from '../../skills/index.ts';
@@ -30,7 +30,6 @@ provideModule(SKILL_ACTOR.url, { default: skillActor });
 
 const MIB = 2 ** 20;
 const TURN_MS = 29_000;
-const contract = { resources: { ...DEFAULT_RESOURCES, cpuMs: 5_000 }, grants: {}, withheld: {} };
 const HALTED = skeinError('HALTED', { order: 'o', scope: 'a tenant', reason: '', by: '', atMs: 0 });
 
 export const packageWith = (source: 'workflow' | 'actor', more = {}) =>
@@ -39,6 +38,11 @@ export const packageWith = (source: 'workflow' | 'actor', more = {}) =>
     source,
   );
 const [WORKFLOW, ACTOR] = [packageWith('workflow'), packageWith('actor')];
+/** These are the grants of a deployment. */
+const grants = { log: true, kv: true, random: true, clock: true };
+const contract = valueIn(
+  contractOf({ ...ACTOR.manifest, resources: { cpuMs: 5_000 } }, { grants, ceilings: [] }),
+);
 
 /** The delegate of a release that cannot execute calls for their owners. */
 const earlierDelegate = defineActor({

@@ -66,7 +66,8 @@ async function settles(
 ): Promise<boolean> {
   for (let round = 1; round <= ROUNDS_MAX; round++) {
     const before = await churnOf(nodes);
-    for (const tenant of tenants) await Promise.all(nodes.map((node) => useOn(node, tenant)));
+    // A call in flight reserves memory, so both clusters have one at a time.
+    for (const tenant of tenants) for (const node of nodes) await useOn(node, tenant);
     const churn = (await churnOf(nodes)) - before;
     progress(`${tenants.length} tenants, round ${round}: ${churn} starts and evictions`);
     if (churn === 0) return true;
