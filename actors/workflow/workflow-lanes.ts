@@ -76,6 +76,8 @@ export interface WorkflowLanesOptions {
   readonly hosts?: number;
   /** Whether the workflows of a deployment share hosts, and their runs a context if they ask for that. Default: they do. */
   readonly sharesHosts?: boolean;
+  /** The workflows that need hosts without compilers, which those of their deployment have. */
+  readonly jitless?: readonly string[] | undefined;
   /** Default: all code executes on this node. */
   readonly affinity?: TenantAffinity | undefined;
 }
@@ -97,6 +99,7 @@ export class WorkflowLanes implements WorkflowSandbox {
   readonly #programs = new Map<string, Placement>();
   readonly #groups = new Map<string, readonly (readonly [DeploymentGroup, ProgramLanes])[]>();
   readonly #sharesHosts: boolean;
+  readonly #jitless: readonly string[];
   /** The packages for which the node has reported that it shares no context. */
   readonly #warned = new Map<string, true>();
   #instances = 0;
@@ -105,6 +108,7 @@ export class WorkflowLanes implements WorkflowSandbox {
   constructor(system: ActorSystem, pool: ActorRef, options: WorkflowLanesOptions = {}) {
     const { cores = 1, hosts = 2 * LANES_MAX, sharesHosts = true, affinity } = options;
     this.#sharesHosts = sharesHosts;
+    this.#jitless = options.jitless ?? [];
     // With more, a backlog of runs would take the hosts of the skills that those runs wait for.
     const extraMax = Math.floor(hosts / 2) - 1;
     this.#node = {
@@ -150,7 +154,9 @@ export class WorkflowLanes implements WorkflowSandbox {
 
   #place(program: WorkflowProgram, terms: string): Placement {
     const { length } = program.skill.source;
-    const mayShare = this.#sharesHosts && likelyFit(program, length) >= SHARED_FIT_MIN;
+    const isJitless = this.#jitless.includes(program.skill.manifest.name);
+    const mayShare =
+      this.#sharesHosts && !isJitless && likelyFit(program, length) >= SHARED_FIT_MIN;
     const shared = mayShare ? this.#joinGroup(program, terms) : undefined;
     const keepApart = (): void => {
       placement.apartUntilMs = this.#node.system.clock.monotonicMs() + APART_MS;

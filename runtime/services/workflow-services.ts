@@ -50,7 +50,13 @@ export function openWorkflows(
     memoryBytes / reservedBytesFor(LIMITS.workflowMemoryMiB),
   );
   const sharesHosts = options.sandbox?.level !== 'strict';
-  const lanes = { cores, hosts: busyHosts, sharesHosts, affinity };
+  const lanes = {
+    cores,
+    hosts: busyHosts,
+    sharesHosts,
+    jitless: options.sandbox?.jitless,
+    affinity,
+  };
   return {
     sandbox: ports.workflowSandbox ?? new WorkflowLanes(system, pool, lanes),
     tools,

@@ -62,6 +62,12 @@ it('runs them in one host for each tenant, each with its own variables and globa
   expect([await run('a', null, 'other'), await starts()]).toEqual(['a 1 a', 2]);
 });
 
+it('gives a workflow that must run without compilers a host of its own', async () => {
+  const { run, starts } = await open({ sandbox: { jitless: ['b'] } });
+  expect([await run('a'), await run('c'), await starts()]).toEqual(['a 1 a', 'c 1 c', 1]);
+  expect([await run('b'), await starts()]).toEqual(['b 1 b', 2]);
+});
+
 it('applies the policy to each workflow of a batch', async () => {
   const policy = `permit (principal, action, resource);
     forbid (principal == Skill::"default/b", action == Action::"run", resource);
