@@ -33,7 +33,7 @@ const groupOf = (specifier) =>
  * The first read of an export replaces the slow path through the proxy with an accessor. The accessor
  * keeps no value, because a simulation replaces some exports for a while.
  */
-const LAZY_NAMESPACE = `
+export const LAZY_NAMESPACE = `
 export function lazyNamespace(load) {
   let loaded;
   const get = (_target, name, namespace) => {
@@ -81,23 +81,6 @@ export const lazyImports = {
     onLoad({ filter: /./, namespace: 'lazy-helper' }, () => ({ contents: LAZY_NAMESPACE }));
     onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
       contents: `module.exports = require('lazy-namespace').lazyNamespace(() => ${loadExpression(path)});`,
-    }));
-  },
-};
-
-/**
- * Makes every Node module lazy, for a sandbox host. A host runs without Node's snapshot, so it compiles
- * each module that it loads, and an `import` also loads what the module's getters return.
- * @type {import('esbuild').Plugin}
- */
-export const lazyBuiltins = {
-  name: 'lazy-builtins',
-  setup: ({ onLoad, onResolve }) => {
-    onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: 'lazy' }));
-    onResolve({ filter: /^lazy-namespace$/ }, ({ path }) => ({ path, namespace: 'lazy-helper' }));
-    onLoad({ filter: /./, namespace: 'lazy-helper' }, () => ({ contents: LAZY_NAMESPACE }));
-    onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
-      contents: `module.exports = require('lazy-namespace').lazyNamespace(() => process.getBuiltinModule('${path}'));`,
     }));
   },
 };

@@ -114,7 +114,8 @@ const ownUrls = {
  */
 export async function bundleInto(dist, more = []) {
   const { build, stop } = await import('esbuild');
-  const { lazyBuiltins, lazyImports, lazyPackageBuilds } = await import('./bundle-imports.js');
+  const { lazyImports, lazyPackageBuilds } = await import('./bundle-imports.js');
+  const { bundleHost } = await import('./bundle-host.js');
   const { DEFERRED_ENTRIES, deferredSources } = await import('./bundle-deferred.js');
   const { writeOutput } = await import('./bundle-output.js');
   const main = await build({
@@ -137,22 +138,7 @@ export async function bundleInto(dist, more = []) {
     metafile: true,
     logLevel: 'warning',
   });
-  // A node starts a host for each tenant, so a host loads one file that has only its own code.
-  const host = await build({
-    absWorkingDir: ROOT,
-    entryPoints: ['sandbox/host-main.ts'],
-    outdir: join(dist, 'sandbox'),
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-    target: 'node26',
-    plugins: [lazyBuiltins],
-    minifyWhitespace: true,
-    // Node prints the line of an uncaught error, and the node keeps only part of a host's stderr.
-    lineLimit: 200,
-    metafile: true,
-    logLevel: 'warning',
-  });
+  const host = await bundleHost(ROOT, dist);
   const lazyPackages = await Promise.all(
     lazyPackageBuilds(ROOT, dist).map((options) =>
       build({ ...options, metafile: true, write: false }),
@@ -166,7 +152,7 @@ export async function bundleInto(dist, more = []) {
   // Otherwise the esbuild process and its memory would outlive the build for as long as the calling
   // node runs.
   await stop();
-  const inputs = [main, host, platform, ...lazyPackages].flatMap((each) =>
+  const inputs = [main, ...host, platform, ...lazyPackages].flatMap((each) =>
     Object.keys(each.metafile.inputs),
   );
   const builtIns = await writeBuiltIns(dist);

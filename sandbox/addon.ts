@@ -11,10 +11,27 @@ const PACKAGED = fileURLToPath(new URL('./isolated-vm', import.meta.url));
 const platform = `${process.platform}-${process.arch}`;
 const load = createRequire(import.meta.url);
 
-function hasPackagedBinary(): boolean {
+type Addon = typeof import('isolated-vm');
+
+/** Returns the packaged binaries for this Node. On Linux, that for glibc precedes that for musl. */
+function packagedBinaries(): readonly string[] {
   const folder = join(PACKAGED, 'prebuilds', platform);
   const abi = `.abi${process.versions.modules}.`;
-  return existsSync(folder) && readdirSync(folder).some((file) => file.includes(abi));
+  const files = existsSync(folder) ? readdirSync(folder).filter((file) => file.includes(abi)) : [];
+  return files.sort().map((file) => join(folder, file));
+}
+
+/** A binary for another C library fails to load. Trying it takes less time than loading `node-gyp-build`. */
+function loadFirstOf(files: readonly string[]): Addon {
+  let firstError: unknown;
+  for (const file of files) {
+    try {
+      return load(file).ivm;
+    } catch (thrown) {
+      firstError ??= thrown;
+    }
+  }
+  throw firstError;
 }
 
 const noBinary = (): Error =>
@@ -22,8 +39,7 @@ const noBinary = (): Error =>
     `Skein has no isolated-vm binary for Node ${process.version} on ${platform}; compile one with: npm install isolated-vm@7`,
   );
 
-function locate(): string {
-  if (hasPackagedBinary()) return PACKAGED;
+function locateInstalled(): string {
   try {
     return join(load.resolve('isolated-vm/package.json'), '..');
   } catch {
@@ -32,7 +48,7 @@ function locate(): string {
 }
 
 /** A checkout has the package but does not compile it, and it has no binary for an Intel Mac. */
-function loadAddon(folder: string): typeof import('isolated-vm') {
+function loadInstalled(folder: string): Addon {
   try {
     return load(folder);
   } catch (thrown) {
@@ -40,6 +56,7 @@ function loadAddon(folder: string): typeof import('isolated-vm') {
   }
 }
 
-const folder = locate();
-export const addon: typeof import('isolated-vm') = loadAddon(folder);
+const binaries = packagedBinaries();
+const folder = binaries.length > 0 ? PACKAGED : locateInstalled();
+export const addon: Addon = binaries.length > 0 ? loadFirstOf(binaries) : loadInstalled(folder);
 export const ADDON_VERSION: string = load(join(folder, 'package.json')).version;

@@ -14,11 +14,14 @@ import { realClock } from '../host/clock.ts';
 import { ownProcess } from '../host/os/own-process.ts';
 import { realTimers } from '../host/timers.ts';
 import { ADDON_VERSION } from './addon.ts';
+import { COMPACT_HEAP } from './confinement/heap-settings.ts';
+import { Collector } from './isolate/collector.ts';
 import { Compartments } from './isolate/compartments.ts';
 import { encodeFrame, encodeFrameParts, FrameReader } from './protocol/frame-codec.ts';
 import type { NodeFrame } from './protocol/frames.ts';
 import { framePartsOf, parseSplitJson } from './protocol/long-texts.ts';
 import { openNodePipe } from './protocol/node-pipe.ts';
+import { checkAuthorSchema } from './run/author-schema.ts';
 
 const MIB = 1024 * 1024;
 /**
@@ -72,6 +75,7 @@ const flush = (): void => {
 };
 const send = (json: string, texts: readonly string[] = []): void => {
   const frame = encodeFrameParts(framePartsOf({ json, texts }));
+  collector.count(frame.length);
   if (held.length === 0) return write(frame);
   held.push(frame);
   flush();
@@ -84,13 +88,14 @@ const processCpuMs = (): number => {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;
 };
+const memory = ownProcess.openMemory();
 const [dataLimitBytes = Infinity, compartmentsMax = 1] = process.argv.slice(2).map(Number);
 const compartments = new Compartments(
   {
     clock: realClock,
     timers: realTimers,
     processCpuMs,
-    memory: ownProcess.openMemory(),
+    memory,
     dataLimitBytes,
     send,
     sendSoon,
@@ -98,11 +103,25 @@ const compartments = new Compartments(
   },
   compartmentsMax,
 );
-compartments.current.realms.fill(DEFAULT_MEMORY_MIB);
+const isCompact = COMPACT_HEAP.flags.every((flag) => process.execArgv.includes(flag));
+// A warm host prepares for the first call of a skill. Workflows need neither a realm nor the validator.
+if (!isCompact) {
+  compartments.current.realms.fill(DEFAULT_MEMORY_MIB);
+  checkAuthorSchema({}, null);
+}
+const collector = new Collector({
+  timers: realTimers,
+  isCompact,
+  residentBytes: memory.residentBytes,
+  isolates: () => compartments.isolates(),
+});
 const os = ownProcess.readFacts();
 const reader = new FrameReader({
   maxBytes: () => NODE_FRAME_BYTES_MAX,
-  onFrame: (body) => receive(parseSplitJson(body.toString()) as NodeFrame),
+  onFrame: (body) => {
+    collector.count(body.length);
+    receive(parseSplitJson(body.toString()) as NodeFrame);
+  },
 });
 const write = openNodePipe((chunk) => void (reader.push(chunk) || die()), die);
 const missing = dropPermissions();
@@ -121,6 +140,7 @@ function receive(frame: NodeFrame): void {
     const begun = { ...frame, source: sources.get(ids[0] ?? 0) ?? '' };
     for (const id of sources.keys()) if (!ids.includes(id)) sources.delete(id);
     compartments.current.suspend();
-    previousRun = previousRun.then(async () => (await compartments.select(ids)).execute(begun));
+    const execute = async (): Promise<void> => (await compartments.select(ids)).execute(begun);
+    previousRun = previousRun.then(() => collector.around(execute));
   } else compartments.current.deliver(frame);
 }

@@ -46,6 +46,7 @@ export { memoryClassOf, SHARED_HOST } from './hosts/host-limits.ts';
 export type { HostAtWork, LeasedHost as HostProcess } from './hosts/host-process.ts';
 export { endingOfSettlement, guestConfig } from './isolate/guest-messages.ts';
 export { SKILL_FILE, scriptOf } from './isolate/module-as-script.ts';
+export { HOST_IDLE_MS } from './isolate/run-limits.ts';
 export {
   RUNTIME_FILE,
   RUNTIME_GLOBAL,

@@ -118,8 +118,10 @@ export interface Slot {
   isPinned: boolean;
   /** The latest call prepares the host for a later call of the same lane. */
   isRebuilding: boolean;
-  /** The host's memory after its latest call. */
+  /** The host's memory after its latest call, or after it has freed the garbage of that. */
   bytes: number;
+  /** `bytes` is that of the idle host. */
+  isLean?: boolean;
   usedAtMs: number;
   /** The latest call was sandboxed and made no host call, so it waited only for a CPU. */
   wasCpuBound: boolean;

@@ -69,6 +69,9 @@ export const skillActor = defineActor({
     /** Starts the sandbox host ahead of the first call, or after `release`. */
     open: (state, _none: undefined, ctx) =>
       ctx.replyLater(withCalls(state, (calls) => calls.open())),
+    /** Replies with the memory that the actor's hosts use now. */
+    memory: (state, _none: undefined, ctx) =>
+      ctx.replyLater(withCalls(state, (calls) => calls.measureMemory())),
     /** Replies when another call could start immediately, that is, when no call is computing. */
     room: (state, _none: undefined, ctx) =>
       ctx.replyLater(withCalls(state, (calls) => calls.room())),

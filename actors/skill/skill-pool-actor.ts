@@ -37,6 +37,7 @@ import { queuedCall } from './queued-call.ts';
 import {
   type CallEnd,
   countFailedStart,
+  measureIfIdle,
   recordEnd,
   recordReport,
   refOf,
@@ -51,7 +52,7 @@ const QUEUED_PER_TENANT_MAX = LIMITS.waitingCalls / 2;
 /** A tenant may queue this many calls even if others have filled the queue. */
 const QUEUED_PER_TENANT_MIN = 64;
 /** Decisions depend on the time, so the pool takes another `look` while anything waits. */
-const DELAYS_MS = { look: 50, sweep: 15_000 } as const;
+const DELAYS_MS = { look: 50, sweep: 5_000 } as const;
 
 /** Routes each call to a free skill actor. */
 export const skillPoolActor = defineActor({
@@ -136,10 +137,12 @@ export const skillPoolActor = defineActor({
       );
       schedule(state, ctx);
     },
-    /** Stops the hosts that have been idle for long. */
+    /** Stops the hosts that have been idle for long, and measures those that have become idle. */
     sweep: (state, _none: void, ctx) => {
       const nowMs = ctx.clock.monotonicMs();
-      for (const slot of state.slots) if (hasExpired(slot, nowMs)) retire(state, slot, ctx);
+      for (const slot of state.slots)
+        if (hasExpired(slot, nowMs)) retire(state, slot, ctx);
+        else measureIfIdle(state, slot, ctx);
       state.isSweeping = state.queued.prune(nowMs);
       if (state.isSweeping) ctx.after('sweep', DELAYS_MS.sweep, 'sweep');
     },

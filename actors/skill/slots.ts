@@ -2,7 +2,7 @@
 import { describeExit, type ExitReason, type ThreadName } from '../../contracts/index.ts';
 import { moduleBeside } from '../../host/index.ts';
 import type { ActorContext, RefOf } from '../../kernel/index.ts';
-import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
+import { CALL_DEADLINE_PASSED, HOST_IDLE_MS } from '../../sandbox/index.ts';
 import { ATTEMPT_MS, type Execution } from '../execution.ts';
 import { BatchHistory } from '../scheduler/batch-history.ts';
 import { decide } from '../scheduler/decide.ts';
@@ -23,6 +23,8 @@ import type { skillActor } from './skill-actor.ts';
 export const SKILL_ACTOR = { url: moduleBeside(import.meta.url, 'skill-actor') };
 /** The memory of a host that has not been measured yet. */
 const NEW_HOST_BYTES = 24 * 1024 * 1024;
+/** A host notices within two periods that it is idle, and may then wait for a CPU. */
+const LEAN_AFTER_MS = 2.5 * HOST_IDLE_MS;
 /** What a call costs the node, whatever it computes. */
 const CALL_COST_MS = 0.5;
 
@@ -33,6 +35,7 @@ export type SlotReport = { readonly slot: Slot } & (
   | { readonly kind: 'waiting'; readonly assigned: number }
   | { readonly kind: 'released'; readonly isReleased: boolean }
   | { readonly kind: 'wanted' }
+  | { readonly kind: 'measured'; readonly bytes: number | undefined }
 );
 
 /** Does everything that the scheduler can decide now. */
@@ -184,6 +187,17 @@ export function retire(state: PoolState, slot: Slot, ctx: ActorContext): void {
   });
 }
 
+/** Measures an idle host once more after it has freed its garbage, which makes room for others. */
+export function measureIfIdle(state: PoolState, slot: Slot, ctx: ActorContext): void {
+  const idleMs = ctx.clock.monotonicMs() - slot.usedAtMs;
+  if (slot.isLean || slot.host !== 'ready' || slot.calls.size > 0 || idleMs < LEAN_AFTER_MS) return;
+  slot.isLean = true;
+  const answer = ctx.system.ask(refOf(state, slot), 'memory', undefined, { timeoutMs: GRACE_MS });
+  ctx.pipeToSelf(answer, 'reported', (result): SlotReport => {
+    return { kind: 'measured', slot, bytes: result.kind === 'answered' ? result.value : undefined };
+  });
+}
+
 export function removeSlot(state: PoolState, slot: Slot): void {
   state.slots.delete(slot);
   state.wanted.delete(slot);
@@ -204,6 +218,10 @@ export function recordReport(state: PoolState, report: SlotReport, ctx: ActorCon
       slot.isProbed = false;
       // The report is stale if the slot has been given a call since.
       if (slot.assigned === report.assigned) slot.computesSinceMs = undefined;
+      return;
+    case 'measured':
+      // The reading is stale if a call has ended since.
+      if (slot.isLean) slot.bytes = report.bytes ?? slot.bytes;
       return;
     case 'released':
       return recordRelease(state, slot, report.isReleased, ctx);
@@ -244,6 +262,7 @@ export function recordEnd(state: PoolState, end: CallEnd, ctx: ActorContext): vo
   slot.usedAtMs = nowMs;
   slot.isPinned = false;
   slot.bytes = hostBytes ?? slot.bytes;
+  slot.isLean = false;
   slot.wasCpuBound = execution?.usage.hostCalls === 0 && isSandboxed(slot.workload);
   slot.batching.record(execution);
   slot.workload.tenant.cpuMs.add(execution?.usage.cpuMs ?? 0, nowMs);

@@ -120,11 +120,12 @@ export function tierRefusal(
 const hostMainOf = ({ hostMain }: LaunchOptions): string => hostMain ?? mainFile('host-main');
 
 /**
- * Resolves an entry point in the parent folder: a .ts file in the repository, a .js file in the
- * package.
+ * Resolves an entry point in the parent folder: a .ts file in the repository, and a bundle in the
+ * package. That of a host is CommonJS, so that it need not compile Node's loader of ES modules.
  */
 function mainFile(name: 'host-main' | 'plain-main'): string {
-  return fileURLToPath(programBeside(import.meta.url, `../${name}`));
+  const file = fileURLToPath(programBeside(import.meta.url, `../${name}`));
+  return name === 'host-main' ? file.replace(/\.js$/, '.cjs') : file;
 }
 
 /** Returns why a host that sent this `ready` frame must not run skills, or undefined if it may. */

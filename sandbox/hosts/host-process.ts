@@ -81,8 +81,8 @@ export interface LeasedHost {
   readonly tenant: TenantId;
   /** False once the process has exited or is being killed. The caller must then lease another. */
   readonly isAlive: () => boolean;
-  /** The memory that the process used after its latest job, or 0 once it has ended. */
-  readonly memoryBytes: () => number;
+  /** The memory that the process used after its latest job, or with `isFresh` now. It is 0 once it has ended. */
+  readonly memoryBytes: (isFresh?: boolean) => number;
   /** Runs a skill. Never throws or rejects. */
   readonly run: (request: RunRequest) => Promise<RunReport>;
   /** Starts or resumes a job in this host, suspending any run that is waiting here. */
@@ -186,7 +186,7 @@ export class HostProcess {
       pid: this.pid,
       tenant,
       isAlive: () => this.isAlive(),
-      memoryBytes: () => this.#memoryBytes(),
+      memoryBytes: (isFresh) => this.#memoryBytes(isFresh),
       run: (request) => {
         const run = new HostedRun(request, this.#options);
         this.#execute(run);
@@ -235,9 +235,9 @@ export class HostProcess {
   }
 
   /** The calls of a batch share one measurement. A host that cannot be measured counts with its limit. */
-  #memoryBytes(): number {
+  #memoryBytes(isFresh = false): number {
     if (this.#exit) return 0;
-    if (this.#measured?.runs !== this.#runs) {
+    if (isFresh || this.#measured?.runs !== this.#runs) {
       const bytes = this.#handle.memoryBytes?.() ?? this.memoryClassMiB * 1024 * 1024;
       this.#measured = { runs: this.#runs, bytes };
     }

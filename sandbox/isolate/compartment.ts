@@ -2,6 +2,7 @@
  * A compartment executes the runs of one package or lane in a host process, in one isolate at a time, and keeps
  * what its next run can use. Most hosts have one. See `compartments.ts` for those that have several.
  */
+import type ivm from 'isolated-vm';
 import type { ProcessMemory } from '../../host/index.ts';
 import type { AnswerFrame, Ending, RunFrame } from '../protocol/frames.ts';
 import { runCallBatch } from './call-batch.ts';
@@ -130,6 +131,11 @@ export class Compartment {
   /** Notes that another compartment executes next, so that its memory is not charged to this one. */
   leave(): void {
     this.#leftAtBytes ??= this.#options.memory.residentBytes();
+  }
+
+  /** Returns the isolate that the compartment keeps between runs. */
+  async isolate(): Promise<ivm.Isolate | undefined> {
+    return this.#workflows.isolate ?? this.realms.isolate();
   }
 
   /** Frees the isolate. No run may be in progress. */

@@ -6,6 +6,7 @@
  * The data limit of a shared host has address space for all its isolates. Code could fill the unused part with real
  * memory, so an untouched buffer takes the place of each isolate that does not exist.
  */
+import type ivm from 'isolated-vm';
 import { Compartment, type CompartmentOptions } from './compartment.ts';
 import { ISOLATE_DATA_MIB } from './run-limits.ts';
 
@@ -28,6 +29,12 @@ export class Compartments {
   /** The compartment of the latest run. */
   get current(): Compartment {
     return this.#current;
+  }
+
+  /** Returns the isolates that the compartments keep between runs. */
+  async isolates(): Promise<readonly ivm.Isolate[]> {
+    const all = await Promise.all(this.#byId.values().map((each) => each.isolate()));
+    return all.filter((isolate) => isolate !== undefined);
   }
 
   /** Returns the compartment with the first of these IDs, and discards those that are not listed. */

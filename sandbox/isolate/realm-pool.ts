@@ -8,6 +8,7 @@
  * process. An isolate is torn down on its own thread, so the release is detected by polling the
  * kernel.
  */
+import type ivm from 'isolated-vm';
 import type { Timers } from '../../contracts/index.ts';
 import type { ProcessMemory } from '../../host/index.ts';
 import type { RunFrame } from '../protocol/frames.ts';
@@ -15,6 +16,7 @@ import type { Skill } from './module-as-script.ts';
 import {
   type Compiled,
   compiledIn,
+  createIsolate,
   createRealm,
   isSameSkill,
   link,
@@ -46,6 +48,11 @@ export class RealmPool {
 
   constructor(options: RealmPoolOptions) {
     this.#options = options;
+  }
+
+  /** Returns the isolate that the pool keeps for the next run. */
+  async isolate(): Promise<ivm.Isolate | undefined> {
+    return (this.#resident?.realm ?? (await this.#spare))?.isolate;
   }
 
   /** Prepares a realm in a new isolate. */
@@ -101,10 +108,10 @@ export class RealmPool {
 
   /** Discards the realm that it holds, with its isolate. */
   async clear(): Promise<void> {
-    const realm = this.#resident?.realm ?? (await this.#spare);
+    const isolate = await this.isolate();
     this.#resident = undefined;
     this.#spare = undefined;
-    if (realm && !realm.isolate.isDisposed) realm.isolate.dispose();
+    if (isolate && !isolate.isDisposed) isolate.dispose();
   }
 
   async take(memoryMiB: number, skill: Skill): Promise<Realm> {
@@ -119,7 +126,19 @@ export class RealmPool {
     return realm;
   }
 
+  /** Returns an isolate without a realm, in place of any that the pool holds. */
+  async takeIsolate(memoryMiB: number, onFatalError: () => void): Promise<ivm.Isolate> {
+    await this.clear();
+    await this.#addressSpace();
+    return createIsolate(memoryMiB, onFatalError);
+  }
+
   async #make(memoryMiB: number): Promise<Realm> {
+    await this.#addressSpace();
+    return createRealm(memoryMiB);
+  }
+
+  async #addressSpace(): Promise<void> {
     const { memory, dataLimitBytes, timers } = this.#options;
     const hasCapacity = (): boolean => memory.dataBytes() + REALM_DATA_BYTES <= dataLimitBytes;
     for (let polls = 0; !hasCapacity() && polls < POLLS_MAX; polls++) {
@@ -127,6 +146,5 @@ export class RealmPool {
         timers.after(POLL_INTERVAL_MS, resolve);
       });
     }
-    return createRealm(memoryMiB);
   }
 }

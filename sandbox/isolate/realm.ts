@@ -81,13 +81,17 @@ const codeCacheOf = (isolate: ivm.Isolate, text: string, origin: ivm.ScriptOrigi
   (isolate.compileScriptSync(text, { ...origin, produceCachedData: true }) as ivm.CachedDataResult)
     .cachedData;
 
+/** `onFatalError` is called when V8 hits a fatal error in the isolate. */
+export const createIsolate = (memoryMiB: number, onFatalError: () => void): ivm.Isolate =>
+  new addon.Isolate({
+    memoryLimit: Math.max(memoryMiB, ISOLATE_MIB_MIN),
+    onCatastrophicError: onFatalError,
+  });
+
 export function createRealm(memoryMiB: number): Realm {
   const live = new Set<Partial<Realm>>();
-  const isolate = new addon.Isolate({
-    memoryLimit: Math.max(memoryMiB, ISOLATE_MIB_MIN),
-    onCatastrophicError: () => {
-      for (const realm of live) realm.onFatalError?.();
-    },
+  const isolate = createIsolate(memoryMiB, () => {
+    for (const realm of live) realm.onFatalError?.();
   });
   const prelude = isolate.compileScriptSync(PRELUDE, { ...PRELUDE_FILE, cachedData: preludeCache });
   const make = (): Realm => {

@@ -22,6 +22,8 @@ const POLL_INTERVAL_MS = 10;
 const WAIT_SLICE_MS = 500;
 /** The private address space of an isolate: 512 MiB for code, which is hardly touched, its thread and a small heap. */
 export const ISOLATE_DATA_MIB = 523;
+/** A host frees its garbage after a whole period of this length without a run. */
+export const HOST_IDLE_MS = 4_000;
 /** A batch of activations begins no further input after this time. */
 export const QUANTUM_MS = 100;
 

@@ -3,12 +3,12 @@
  * no globals, but one isolate and its memory limit. An instance is only
  * a cache, which the node rebuilds from the run's history when it is missing.
  */
+import type ivm from 'isolated-vm';
 import type { Activation, ActivationBatch } from '../../contracts/index.ts';
 import type { Ending, RunFrame } from '../protocol/frames.ts';
 import type { SplitJson } from '../protocol/long-texts.ts';
 import type { RunEnd } from './guest-run.ts';
 import type { Skill } from './module-as-script.ts';
-import type { Realm } from './realm.ts';
 import type { RealmPool } from './realm-pool.ts';
 import { type HostMeters, watchLimits } from './run-limits.ts';
 import { type Instance, type Limit, WorkflowBatch } from './workflow-batch.ts';
@@ -24,7 +24,8 @@ export interface WorkflowInstancesOptions extends HostMeters {
 }
 
 interface Program {
-  readonly realm: Realm;
+  readonly isolate: ivm.Isolate;
+  readonly memoryMiB: number;
   readonly source: string;
   readonly reusesContext: boolean;
   readonly contexts: WorkflowContexts;
@@ -47,12 +48,17 @@ export class WorkflowInstances {
   /** The instances, least recently used first. */
   readonly #instances = new Map<string, Instance>();
   #program: Program | undefined;
+  #onFatalError: (() => void) | undefined;
   #isBusy = false;
   /** The size of the process before its first batch. */
   #freshBytes: number | undefined;
 
   constructor(options: WorkflowInstancesOptions) {
     this.#options = options;
+  }
+
+  get isolate(): ivm.Isolate | undefined {
+    return this.#program?.isolate;
   }
 
   async run(frame: RunFrame & Skill): Promise<BatchEnd> {
@@ -86,7 +92,7 @@ export class WorkflowInstances {
   /** Frees the isolate, because a compartment has room for only one. */
   discard(): void {
     if (!this.#program) return;
-    const { isolate } = this.#program.realm;
+    const { isolate } = this.#program;
     if (!isolate.isDisposed) isolate.dispose();
     this.#instances.clear();
     this.#program = undefined;
@@ -97,7 +103,7 @@ export class WorkflowInstances {
     const known = this.#program;
     const isFit =
       known?.source === source &&
-      known.realm.memoryMiB === resources.memoryMiB &&
+      known.memoryMiB === resources.memoryMiB &&
       known.reusesContext === reusesContextIn(frame);
     const program = isFit ? known : await this.#newProgram(frame);
     try {
@@ -113,10 +119,14 @@ export class WorkflowInstances {
 
   async #newProgram(frame: RunFrame & Skill): Promise<Program> {
     this.discard();
-    const realm = await this.#options.realms.take(frame.resources.memoryMiB, frame);
+    const {
+      source,
+      resources: { memoryMiB },
+    } = frame;
+    const isolate = await this.#options.realms.takeIsolate(memoryMiB, () => this.#onFatalError?.());
     const reusesContext = reusesContextIn(frame);
-    const contexts = new (reusesContext ? SharedContext : FreshContexts)(realm.isolate);
-    this.#program = { realm, source: frame.source, reusesContext, contexts, modules: new Map() };
+    const contexts = new (reusesContext ? SharedContext : FreshContexts)(isolate);
+    this.#program = { isolate, memoryMiB, source, reusesContext, contexts, modules: new Map() };
     return this.#program;
   }
 
@@ -128,7 +138,7 @@ export class WorkflowInstances {
     const given = frame.input as unknown as ActivationBatch;
     const end = Promise.withResolvers<Limit | undefined>();
     const outOfMemory = (): void => end.resolve('heap');
-    program.realm.onFatalError = outOfMemory;
+    this.#onFatalError = outOfMemory;
     const batch = new WorkflowBatch(frame, given.activations, end.resolve);
     const cpuMs = inputMeter(batch, processCpuMs);
     const watch = watchLimits(
@@ -136,7 +146,7 @@ export class WorkflowInstances {
       (limit) => end.resolve(limit === 'heap' ? limit : 'cpu'),
     );
     Promise.try(() => batch.execute(this.#instancesFor(frame, program), clock.wallMs())).then(
-      () => end.resolve(program.realm.isolate.isDisposed ? 'heap' : undefined),
+      () => end.resolve(program.isolate.isDisposed ? 'heap' : undefined),
       outOfMemory,
     );
     return { batch, limit: await end.promise.finally(watch.stop) };

@@ -20,6 +20,8 @@ export type SchemaVerdict =
   | { readonly kind: 'unusable'; readonly reason: string };
 
 export function checkAuthorSchema(schema: unknown, value: unknown): SchemaVerdict {
+  // Many hosts never need the validator, which their bundle then does not compile.
+  if (schema === true) return { kind: 'fits' };
   try {
     if (Check(schema as never, value)) return { kind: 'fits' };
     return { kind: 'differs', ...firstMismatch(schema, value) };

@@ -79,6 +79,12 @@ export class RunQueue {
     return (this.#host?.memoryBytes() ?? 0) + this.#spare.memoryBytes;
   }
 
+  /** Returns `memoryBytes` from a new reading, because an idle host shrinks. */
+  measureMemory(): number {
+    this.#host?.memoryBytes(true);
+    return this.memoryBytes;
+  }
+
   /** Runs a skill. Never throws or rejects. */
   run(request: RunRequest): Promise<RunReport> {
     const { report } = this.#add(request);

@@ -290,7 +290,7 @@ function hostProcesses(): readonly number[] {
       parents.set(pid, Number(parent));
       const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
       const isNode = /node$/.test(command[0] ?? '');
-      if (state !== 'Z' && isNode && command.some((word) => /host-main\.[jt]s$/.test(word)))
+      if (state !== 'Z' && isNode && command.some((word) => /host-main\.(cjs|ts)$/.test(word)))
         hosts.push(pid);
     } catch {
       // The process exited during the scan.

@@ -515,3 +515,82 @@ describe('while scheduled work of 200 tenants waits for hosts', () => {
     expect(done.indexOf(false)).toBeLessThan(10);
   });
 });
+
+describe('the actors of one deployment', () => {
+  const KINDS = ['a', 'b', 'c'];
+  const deployment = {
+    name: 'shop',
+    version: '1',
+    workflows: [],
+    grants: { actor: { kinds: KINDS } },
+  };
+  const turnOf = (name, input = {}, version = '1') => ({
+    skill: {
+      ...skill,
+      manifest: { ...skill.manifest, name },
+      deployment: { ...deployment, version },
+    },
+    entry: { kind: 'actor' },
+    input,
+  });
+  const turns =
+    (): SimulatedSkill =>
+    async ({ cpuMs = 2, waitMs }, { work, call }) => {
+      await work(cpuMs);
+      return waitMs ? call(WAIT, waitMs) : null;
+    };
+  const open = (mibAfter?) => startPool(turns, {}, mibAfter);
+
+  it('share one host under light load, but not with another version or tenant', async () => {
+    const { call, status, finish, system } = open();
+    const rounds = async () => {
+      for (let round = 0; round < 20; round++) {
+        await Promise.all([...KINDS, ...KINDS].map((kind) => call('t', turnOf(kind))));
+        await sleep(system.timers, 500);
+      }
+      const { starts } = await status();
+      await call('u', turnOf('a'));
+      await call('t', turnOf('d', {}, '2'));
+      return [starts, (await status()).starts];
+    };
+    expect(await finish([rounds()])).toEqual([[1, 3]]);
+  });
+
+  it.each([{ cpuMs: 5_000 }, { waitMs: 4_000 }])(
+    'leave their host to a turn with %j, and share the next',
+    async (slow) => {
+      const { call, status, finish, system } = open();
+      const scenario = async () => {
+        for (const kind of KINDS) await call('t', turnOf(kind));
+        const long = call('t', turnOf('a', slow));
+        const sinceMs = system.clock.monotonicMs();
+        await Promise.all(['b', 'c'].map((kind) => call('t', turnOf(kind))));
+        expect(system.clock.monotonicMs() - sinceMs).toBeLessThan(500);
+        await long;
+        for (const kind of KINDS) await call('t', turnOf(kind));
+        return (await status()).starts;
+      };
+      expect(await finish([scenario()])).toEqual([2]);
+    },
+  );
+
+  it('get a host each when they keep one busy', async () => {
+    const { call, status, finish } = open();
+    const load = async (kind) => {
+      for (let turn = 0; turn < 300; turn++) await call('t', turnOf(kind, { cpuMs: 10 }));
+      return (await status()).resident;
+    };
+    expect(await finish([load('a'), load('b')])).toEqual([2, 2]);
+  });
+
+  it('count with what their host uses once it is idle', async () => {
+    const { call, status, finish, system } = open((readings) => (readings === 1 ? 30 : 15));
+    const scenario = async () => {
+      await call('t', turnOf('a'));
+      const busy = await status();
+      await sleep(system.timers, 20_000);
+      return [busy.memoryBytes / MIB, (await status()).memoryBytes / MIB];
+    };
+    expect(await finish([scenario()])).toEqual([[30, 15]]);
+  });
+});

@@ -15,7 +15,7 @@ describe('the command line', () => {
     const tools = findLaunchTools(() => true);
     const { file, args, env } = launchSpec({ tools, memoryClassMiB: 64, node: '/node' });
     expect([file, ...args].join(' ')).toMatch(
-      /^\S+setpriv --pdeathsig KILL \S+prlimit --core=0 --data=\d+ \S+nice -n 10 \/node --no-node-snapshot --max-semi-space-size=8 --min-semi-space-size=8 --wasm-max-mem-pages=\d+ --permission --allow-addons --allow-fs-read=\* --allow-net --no-warnings \S+host-main\.[jt]s \d+$/,
+      /^\S+setpriv --pdeathsig KILL \S+prlimit --core=0 --data=\d+ \S+nice -n 10 \/node --no-node-snapshot --max-semi-space-size=8 --min-semi-space-size=8 --wasm-max-mem-pages=\d+ --permission --allow-addons --allow-fs-read=\* --allow-net --no-warnings \S+host-main\.(cjs|ts) \d+$/,
     );
     expect(env).toEqual({ TZ: 'UTC', LC_ALL: 'en_US.UTF-8' });
   });
