@@ -5,11 +5,12 @@
 import { spawn } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { minVersion } from 'semver';
 import { afterAll, expect, it } from 'vitest';
 import { DOWNLOAD_RANGE } from '../../bin/node-versions.js';
 import { newestNode } from '../../dev/newest-node.ts';
+import { builtIn, MADE_OF_PACKAGES } from '../../skills/built-in/prebuild.ts';
 import { HALF_AN_HOUR } from '../support/drill.ts';
 import { finished, root } from '../support/skein-command.ts';
 
@@ -42,6 +43,9 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const isRoot = process.geteuid?.() === 0;
 const ORDINARY_USER = { uid: 12_345, gid: 12_345 };
+// The other user cannot build the built-in skills into root's checkout, so it must be able to read root's builds.
+for (const built of isRoot ? await Promise.all(MADE_OF_PACKAGES.map(builtIn)) : [])
+  for (const each of [dirname(built), built]) chmodSync(each, 0o755);
 
 it.for([
   ['running', 'root'],
