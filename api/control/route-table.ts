@@ -38,10 +38,19 @@ const ROUTES = [
 
 /** Returns the core's route for a request, or undefined. */
 export function coreRouteOf(method: string | undefined, path: string): Route | undefined {
+  return (method === 'POST' && FIXED_POSTS.get(path)) || searchRoutes(method, path);
+}
+
+function searchRoutes(method: string | undefined, path: string): Route | undefined {
   const parts = path.split('/');
   return ROUTES.find(({ route, segments }) => route.method === method && fitsPath(segments, parts))
     ?.route;
 }
+
+/** Every call of an actor and every start is a POST to a path without parameters, which needs no search. */
+const FIXED_POSTS = new Map(
+  ROUTES.map(({ route: { path } }) => [path, searchRoutes('POST', path)] as const),
+);
 
 /** A request that the core does not know goes to the node's features, which may refuse it. */
 export const routeOf = (method: string | undefined, path: string): Route =>

@@ -3,7 +3,7 @@
  * caller's span: a run outlives its request, and must not depend on a span that another process may lose.
  */
 
-import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
+import type { IncomingHttpHeaders } from 'node:http';
 import type { ActorMessage } from '../../actors/index.ts';
 import {
   type Clock,
@@ -18,9 +18,10 @@ import {
   traceparentFields,
 } from '../../contracts/index.ts';
 import { CALLER_TRACE, HTTP_ROUTE, type SpanRecord } from '../../telemetry/index.ts';
-import { CORRELATION_HEADER, TRACEPARENT_HEADER, TRACESTATE_HEADER } from '../client/protocol.ts';
+import { TRACEPARENT_HEADER, TRACESTATE_HEADER } from '../client/protocol.ts';
 import type { ControlClient } from '../control/client.ts';
 import { REQUEST_SPANS_MAX, REQUEST_SPANS_PATH } from '../control/protocol.ts';
+import type { CorrelatedResponse } from './responses.ts';
 import { detailOf } from './run-views.ts';
 
 /** Returns the span that has made a request, if the caller names one. */
@@ -69,10 +70,10 @@ export class RequestTracing {
     this.#ids = ids;
   }
 
-  /** Gives a request a correlation ID, which its response will have whatever happens. */
-  correlate(response: ServerResponse, callerTrace: TraceHeaders | undefined): CorrelationId {
+  /** Gives a request a correlation ID, which its answer or its error will have. */
+  correlate(response: CorrelatedResponse, callerTrace: TraceHeaders | undefined): CorrelationId {
     const id = this.#newId(callerTrace);
-    response.setHeader(CORRELATION_HEADER, id);
+    response.correlationId = id;
     return id;
   }
 
@@ -125,12 +126,6 @@ export class RequestTracing {
   #newId(callerTrace: TraceHeaders | undefined): CorrelationId {
     return inTraceOfCaller(this.#ids.generateTraceId() as CorrelationId, callerTrace);
   }
-}
-
-/** Returns the ID that `correlate` has given to a request. */
-export function correlationIdOf(response: ServerResponse): string | undefined {
-  const id = response.getHeader(CORRELATION_HEADER);
-  return typeof id === 'string' ? id : undefined;
 }
 
 /** Returns the `subject` of an actor call. */

@@ -10,6 +10,7 @@ import {
   thrownValueOf,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
+import { CORRELATION_HEADER } from '../client/protocol.ts';
 import { CONSOLE_HEADERS, type ConsoleFile, gzipped } from '../console/serve-console.ts';
 import { rateLimitHeaders } from './rate-limit-headers.ts';
 import { adviceOf, UNREPEATABLE_STATUS } from './repeat-advice.ts';
@@ -65,17 +66,22 @@ const TITLES: Readonly<Record<number, string>> = {
   504: 'Gateway timeout',
 };
 
+/** A response whose request may have a correlation ID. `setHeader` would make Node store and check every header twice. */
+export type CorrelatedResponse = ServerResponse & { correlationId?: string };
+
 export function sendJson(
-  response: ServerResponse,
+  response: CorrelatedResponse,
   status: number,
   body: unknown,
   type = 'application/json',
 ): void {
   const text = JSON.stringify(body);
+  const { correlationId } = response;
   response.writeHead(status, {
     'content-type': type,
     'cache-control': 'no-store',
     'content-length': Buffer.byteLength(text),
+    ...(correlationId !== undefined && { [CORRELATION_HEADER]: correlationId }),
   });
   response.end(text);
 }

@@ -28,6 +28,10 @@ interface Entry<Route> {
 export class RouteTable<Route extends { readonly method: string; readonly path: string }> {
   readonly routes: readonly Route[];
   readonly #entries: readonly Entry<Route>[];
+  /** Under load, most requests have the path of the one before them. */
+  #latest:
+    | { method: string | undefined; path: string; match: Match<Route> | undefined }
+    | undefined;
 
   constructor(routes: readonly Route[]) {
     this.routes = routes;
@@ -38,6 +42,12 @@ export class RouteTable<Route extends { readonly method: string; readonly path: 
   }
 
   find(method: string | undefined, path: string): Match<Route> | undefined {
+    if (this.#latest?.path !== path || this.#latest.method !== method)
+      this.#latest = { method, path, match: this.#search(method, path) };
+    return this.#latest.match;
+  }
+
+  #search(method: string | undefined, path: string): Match<Route> | undefined {
     for (const entry of this.#entries) {
       const id = entry.route.method === method ? idIn(path, entry) : undefined;
       if (id !== undefined)

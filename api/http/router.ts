@@ -47,13 +47,15 @@ import { healthOf } from './health.ts';
 import { type ApiRequest, EventData, type Operation, type Session } from './operation.ts';
 import { operationsWith } from './operations.ts';
 import { RequestLimits } from './request-limits.ts';
+import { actorAttributes, callerTraceOf, type RequestTracing } from './request-tracing.ts';
 import {
-  actorAttributes,
-  callerTraceOf,
-  correlationIdOf,
-  type RequestTracing,
-} from './request-tracing.ts';
-import { problemOf, sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
+  type CorrelatedResponse,
+  problemOf,
+  sendConsoleFile,
+  sendEventData,
+  sendJson,
+  sendProblem,
+} from './responses.ts';
 import { pathOf, RouteTable, takeId } from './route-table.ts';
 import { EventStreams } from './run-events-sse.ts';
 import { READ_RUN_STREAM } from './run-streams.ts';
@@ -139,11 +141,11 @@ export function createRouter(options: RouterOptions): Router {
   const costly = new KeyedMutex();
   let document: object | undefined;
 
-  function reject(response: ServerResponse, error: SkeinError): void {
+  function reject(response: CorrelatedResponse, error: SkeinError): void {
     const path = pathOf(response.req);
     sendProblem(response, error, (problem) =>
       Object.assign(
-        { correlationId: correlationIdOf(response) },
+        { correlationId: response.correlationId },
         ...extensions.map((each) => each.problemFields?.(problem, path, error)),
       ),
     );

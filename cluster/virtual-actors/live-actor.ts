@@ -328,7 +328,6 @@ export class LiveActor implements LocalMailbox {
     activation.isStored = !turn.wantsErasure && (activation.isStored || isChanged);
     activations.setState(activation, text);
     this.#wantsPassivation ||= turn.wantsPassivation || turn.wantsErasure;
-    if (rows.length > 0) for (const row of activation.home.meter.takeRows()) rows.push(row);
     return rows.length > 0 ? this.#partition.commit(rows) : this.#partition.durable(key);
   }
 
@@ -367,18 +366,19 @@ export class LiveActor implements LocalMailbox {
   }
 
   /** Applies the turn timeout. A turn that never ended would block the actor forever. */
-  async #withTurnTimeout(result: unknown): Promise<unknown> {
+  #withTurnTimeout(result: unknown): unknown {
     if (!(result instanceof Promise)) return result;
-    const { promise, reject } = Promise.withResolvers<never>();
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const turnMs = this.#type.definition.turnMs?.() ?? LIMITS.virtualTurnMs;
     const timer = this.#type.ports.timers.after(turnMs, () =>
       reject(new TurnTimeout(`the turn took more than ${turnMs} ms`)),
     );
-    try {
-      return await Promise.race([result, promise]);
-    } finally {
+    const settledBy = (settle: (outcome: unknown) => void) => (outcome: unknown) => {
       timer.cancel();
-    }
+      settle(outcome);
+    };
+    result.then(settledBy(resolve), settledBy(reject));
+    return promise;
   }
 }
 

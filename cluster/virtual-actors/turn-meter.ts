@@ -22,6 +22,7 @@ export class TurnMeter {
   constructor(partition: ActorPartition, clock: Clock) {
     this.#partition = partition;
     this.#clock = clock;
+    partition.lastRows = () => this.#takeRows();
   }
 
   readonly add = (tenant: string, amounts: Metered): void => {
@@ -35,7 +36,7 @@ export class TurnMeter {
   };
 
   /** Returns the rows that have changed. A turn that stores nothing waits for no write, so a later one takes its usage along. */
-  takeRows(): Row[] {
+  #takeRows(): Row[] {
     const rows = Array.from(
       this.#unwritten,
       (entry): Row => [OUTBOX_KEY, fieldOf(entry), JSON.stringify(entry)],
@@ -45,7 +46,7 @@ export class TurnMeter {
   }
 
   write(): void {
-    if (this.#unwritten.size > 0) void this.#partition.commit(this.takeRows());
+    if (this.#unwritten.size > 0) void this.#partition.commit(this.#takeRows());
   }
 
   /** Closes the open rows, and returns them with those that earlier owners have left. */

@@ -46,13 +46,8 @@ export class AuditWindow {
     if (!isDenial && !fact.isEffect) return NOTHING;
     const ended = nowMs - this.#startMs >= WINDOW_MS ? this.flush() : NOTHING;
     if (this.#denials === 0 && this.#repeated.size === 0) this.#startMs = nowMs;
-    const key = [
-      fact.decision.id,
-      fact.code,
-      isDenial ? '' : fact.correlationId,
-      fact.approval,
-      fact.carrier,
-    ].join(' ');
+    const { decision, code = '', approval = '', carrier = '' } = fact;
+    const key = `${decision.id} ${code} ${isDenial ? '' : fact.correlationId} ${approval} ${carrier}`;
     const known = this.#repeated.get(key);
     if (known) {
       known.count++;

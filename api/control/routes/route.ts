@@ -100,6 +100,7 @@ export function pathParameters(
   route: Pick<Route, 'path'>,
   path: string,
 ): Pick<Call, 'path' | 'name'> {
+  if (!route.path.includes(':')) return { path, name: '' };
   const at = route.path.split('/').findIndex((part) => part.startsWith(':'));
   return { path, name: decodeURIComponent(path.split('/')[at] ?? '') };
 }

@@ -47,6 +47,8 @@ export class ActorPartition {
   readonly channel: string;
   /** Called with the rows of each commit once they are durable. */
   onCommitted: (rows: readonly Row[]) => void = () => undefined;
+  /** Returns rows that many turns change, and that each batch therefore takes only once, when it is complete. */
+  lastRows: () => Iterable<Row> = () => [];
   readonly #storage: PartitionStorage;
   readonly #timers: Pick<Timers, 'immediate'>;
   readonly #closed = Promise.withResolvers<SkeinError>();
@@ -121,18 +123,13 @@ export class ActorPartition {
   commit(rows: Iterable<Row>): Promise<Result<void>> {
     if (this.#failure) return Promise.resolve(this.#failure);
     if (this.#pending.length === 0) this.#timers.immediate(() => void this.#flush());
-    if (!this.#open || this.#open.length >= BATCH_LENGTH) {
+    if (this.#open && this.#open.length >= BATCH_LENGTH) this.#complete(this.#open);
+    if (!this.#open) {
       this.#open = { changes: new Map(), done: Promise.withResolvers(), length: 0 };
       this.#pending.push(this.#open);
     }
-    const { changes, done } = this.#open;
-    for (const row of rows) {
-      const [key, field, value] = row;
-      const ofKey = changes.get(key) ?? new Map();
-      changes.set(key, ofKey.set(field, row));
-      this.#open.length += key.length + field.length + (value?.length ?? 0);
-    }
-    return done.promise;
+    addRows(this.#open, rows);
+    return this.#open.done.promise;
   }
 
   /** See `PartitionStorage.purge`. */
@@ -148,10 +145,15 @@ export class ActorPartition {
     this.#closed.resolve(error);
   }
 
+  #complete(batch: Batch): void {
+    addRows(batch, this.lastRows());
+    this.#open = undefined;
+  }
+
   async #flush(): Promise<void> {
     const [batch] = this.#pending;
     if (!batch || this.#failure) return;
-    if (batch === this.#open) this.#open = undefined;
+    if (batch === this.#open) this.#complete(batch);
     const rows = [...batch.changes.values()].flatMap((changes) => [...changes.values()]);
     const written = await this.#storage.commit(rows);
     if (!written.ok) return this.close(written.error);
@@ -160,5 +162,14 @@ export class ActorPartition {
     if (this.#failure) return;
     if (this.#pending.length > 0) this.#timers.immediate(() => void this.#flush());
     this.onCommitted(rows);
+  }
+}
+
+function addRows(batch: Batch, rows: Iterable<Row>): void {
+  for (const row of rows) {
+    const [key, field, value] = row;
+    const ofKey = batch.changes.get(key) ?? new Map();
+    batch.changes.set(key, ofKey.set(field, row));
+    batch.length += key.length + field.length + (value?.length ?? 0);
   }
 }
