@@ -114,7 +114,12 @@ function place(name: string): Placement {
 async function startNats(host: Host): Promise<ChildProcess> {
   const { nats } = renderCompose();
   const store = mkdtempSync(join(volumes, 'jetstream-'));
-  const args = (nats?.command ?? []).map((arg) => (arg === nats?.volumes[0]?.target ? store : arg));
+  const [data, config] = nats?.volumes ?? [];
+  const paths = new Map([
+    [data?.target, store],
+    [config?.target, config?.source],
+  ]);
+  const args = (nats?.command ?? []).map((arg) => paths.get(arg) ?? arg);
   const server = spawn('ip', ['netns', 'exec', host.namespace, 'nats-server', ...args], {
     stdio: 'ignore',
   });
