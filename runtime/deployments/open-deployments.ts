@@ -47,7 +47,8 @@ export function openDeployments(
   }: LaterParts,
 ): { readonly deployments: NodeDeployments; readonly upkeep: DeploymentUpkeep } {
   const { registry, definitions } = opened.skills;
-  const builder = new SourceBuilder();
+  const isStrict = options.sandbox?.level === 'strict';
+  const builder = new SourceBuilder({ separatesTenants: isStrict });
   stopping.addEventListener('abort', () => builder.close());
   const parts: NodeDeploymentsParts = {
     store: new DeploymentStore(opened.values),
@@ -55,7 +56,7 @@ export function openDeployments(
     log: main.system.log,
     isInCluster: opened.cluster !== undefined,
     format: () => opened.stores.activeFormat?.() ?? DATA_FORMAT,
-    isStrict: options.sandbox?.level === 'strict',
+    isStrict,
     actors: () =>
       actors()?.stored ?? valueIn<never>(failure('OVERLOADED', { reason: 'the node is starting' })),
     deliveriesOf,

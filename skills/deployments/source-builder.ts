@@ -36,17 +36,27 @@ const ENTRY = programBeside(import.meta.url, 'source-process');
 const IDLE_MS = 30_000;
 const STOPPING = failure('NODE_AWAY', { reason: 'the node is stopping' });
 
-/**
- * Starts its process on demand, and builds one upload at a time. A process serves one tenant, so an
- * upload that takes it over can neither read nor alter the code of another.
- */
+export interface SourceBuilderOptions {
+  /**
+   * A process serves one tenant, so an upload that takes it over can neither read nor alter the code of another.
+   * By default tenants with the same packages share it, because a new process takes several times as long to build.
+   */
+  readonly separatesTenants?: boolean;
+}
+
+/** Starts its process on demand, and builds one upload at a time. */
 export class SourceBuilder {
+  readonly #separatesTenants: boolean;
   readonly #oneAtATime = limitConcurrency(1);
   #child: ParserProcess<SourceJob, Answer> | undefined;
-  /** The tenant and the packages that the process was started for. */
+  /** The packages, and perhaps the tenant, that the process was started for. */
   #purpose = '';
   #idle: TimerHandle | undefined;
   #isClosed = false;
+
+  constructor({ separatesTenants = false }: SourceBuilderOptions = {}) {
+    this.#separatesTenants = separatesTenants;
+  }
 
   /** Fails with SKILL_BUILD_FAILED or SANDBOX_UNAVAILABLE, or with NODE_AWAY once it is closed. */
   async build(upload: SourceUpload): Promise<Answer> {
@@ -90,7 +100,7 @@ export class SourceBuilder {
     tenant: string,
     folders: readonly string[],
   ): Promise<Result<ParserProcess<SourceJob, Answer>>> {
-    const purpose = JSON.stringify([tenant, folders]);
+    const purpose = JSON.stringify([this.#separatesTenants && tenant, folders]);
     if (this.#child?.isAlive && purpose === this.#purpose) return success(this.#child);
     this.#child?.kill();
     const started = await startBundler(folders);

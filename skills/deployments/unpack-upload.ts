@@ -25,7 +25,7 @@ export const unpackUpload: UnpackUpload = (code) =>
     if (!started.ok) return started;
     const { parser } = started.value;
     const reply = await parser.ask(code, LIMITS.sourceBuildMs);
-    await parser.close();
+    void parser.close();
     if (typeof reply === 'object') return success(reply.answer);
     const reason = `the process that unpacks the upload ${reply === 'late' ? 'timed out' : 'crashed or ran out of memory'}`;
     return failure('SANDBOX_UNAVAILABLE', { reason });

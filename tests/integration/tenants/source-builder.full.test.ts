@@ -40,14 +40,22 @@ it('bundles a workspace package with its dependencies, which are linked as pnpm 
   expect(JSON.stringify(await decompress(code))).toContain('innermost');
 });
 
-it('keeps its process for the same tenant, and starts another for the next', async () => {
-  const files = { 'a.ts': workflowSource('a', 'return 1;') };
-  const build = async (tenant: string) =>
-    valueIn(await builder.build({ tenant, files, packages: [], project }));
-  const first = await build('acme');
-  using starts = vi.spyOn(realProcesses, 'start');
-  expect(await build('acme')).toEqual(first);
-  expect(starts).toHaveBeenCalledTimes(0);
-  expect(await build('globex')).toEqual(first);
-  expect(starts).toHaveBeenCalledTimes(1);
-});
+it.for([
+  [false, 0],
+  [true, 1],
+] as const)(
+  'with separatesTenants %s, the next tenant costs %i starts of a process',
+  async ([separatesTenants, expected], { onTestFinished }) => {
+    const own = new SourceBuilder({ separatesTenants });
+    onTestFinished(() => own.close());
+    const files = { 'a.ts': workflowSource('a', 'return 1;') };
+    const build = async (tenant: string) =>
+      valueIn(await own.build({ tenant, files, packages: [], project }));
+    const first = await build('acme');
+    using starts = vi.spyOn(realProcesses, 'start');
+    expect(await build('acme')).toEqual(first);
+    expect(starts).toHaveBeenCalledTimes(0);
+    expect(await build('globex')).toEqual(first);
+    expect(starts).toHaveBeenCalledTimes(expected);
+  },
+);
