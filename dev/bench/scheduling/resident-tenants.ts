@@ -12,13 +12,15 @@ import { startTestNats } from '../../../tests/support/nats.ts';
 import { until } from '../../../tests/support/until.ts';
 import { contest, type Results } from '../harness/contest.ts';
 import { startNode, temporaryFolder, unwrap } from '../runs/parts/skein.ts';
+import { tenantAt } from './parts/deployments.ts';
 import { progress, SUITE } from './parts/load.ts';
 
 const HOST_MEMORY_MIB = 640;
 const METRIC = `tenants with a script, a workflow and an actor that stay resident on six nodes of ${HOST_MEMORY_MIB} MiB`;
 /** The hosts that a node no longer needs stay until they are evicted, which takes a few rounds. */
-const ROUNDS_MAX = 6;
-const TENANTS_MAX = process.env.BENCH_SMOKE ? 2 : 200;
+const ROUNDS_MAX = 8;
+/** Each step adds one tenant for each node, so the result for six nodes can be up to five too low. */
+const PER_NODE = process.env.BENCH_SMOKE ? { first: 1, last: 1 } : { first: 3, last: 40 };
 /** With this many keys for each node, nearly every node owns an actor of each tenant. */
 const KEYS_PER_NODE = 2;
 const LIMIT_MS = 1_800_000;
@@ -110,17 +112,17 @@ async function measure(size: number): Promise<Results> {
   const nodes = await startCluster(size, folder, cleanup);
   const tenants: TenantId[] = [];
   let fitting = 0;
-  while (fitting === tenants.length && fitting < TENANTS_MAX) {
-    // The steps grow with the count, so the result can be up to a tenth too low.
-    for (let added = 0; added < Math.max(1, Math.floor(fitting / 10)); added++) {
-      const tenant = `tenant-${tenants.length}` as TenantId;
-      unwrap(
-        await (nodes[0] as SkeinNode).deployments.deploy(tenant, { ...upload, access: 'all' }),
-      );
+  for (let perNode = PER_NODE.first; perNode <= PER_NODE.last; perNode++) {
+    while (tenants.length < perNode * size) {
+      const tenant = tenantAt(tenants.length);
+      const { deployments } = nodes[tenants.length % size] as SkeinNode;
+      unwrap(await deployments.deploy(tenant, { ...upload, access: 'all' }));
       tenants.push(tenant);
     }
-    if (await settles(nodes, tenants)) fitting = tenants.length;
+    if (!(await settles(nodes, tenants))) break;
+    fitting = tenants.length;
   }
+  if (fitting === 0) throw new Error(`the first ${tenants.length} tenants do not fit`);
   return { [METRIC]: { value: fitting, n: 1 } };
 }
 
