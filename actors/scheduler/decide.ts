@@ -46,7 +46,7 @@ export function decide(situation: Situation): Decision | undefined {
   const permits = new CpuPermits(situation);
   for (const queue of situation.queues) {
     const slot = crowdedHost(queue, threadsFor(queue, situation), situation, permits);
-    if (slot) return { kind: 'unshare', slot };
+    if (slot) return { kind: 'keep-apart', slot };
   }
   const start = nextStart(situation, permits);
   return typeof start === 'object' ? start : nextRun(situation, permits, start === 'hold');

@@ -158,7 +158,7 @@ export type Decision =
     }
   | { readonly kind: 'evict'; readonly slot: Slot }
   /** The slot's workload keeps the host, and the others that shared it need another. */
-  | { readonly kind: 'unshare'; readonly slot: Slot };
+  | { readonly kind: 'keep-apart'; readonly slot: Slot };
 
 export const firstCallOf = ({ calls }: Queue): QueuedCall => calls[0] as QueuedCall;
 

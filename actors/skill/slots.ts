@@ -55,7 +55,7 @@ export function schedule(state: PoolState, ctx: ActorContext): void {
     if (!decision) return awaitChange(state, ctx);
     if (decision.kind === 'run') run(state, decision, nowMs);
     else if (decision.kind === 'start') startHost(state, decision, ctx);
-    else if (decision.kind === 'unshare') stopSharing(decision.slot, nowMs);
+    else if (decision.kind === 'keep-apart') stopSharing(decision.slot, nowMs);
     else evict(state, decision.slot, ctx);
   }
 }

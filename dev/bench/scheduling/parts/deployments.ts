@@ -5,7 +5,7 @@ import type { TenantId } from '../../../../contracts/index.ts';
 import { scanDeployment } from '../../../../skills/index.ts';
 import { unwrap } from '../../runs/parts/skein.ts';
 import { progress, type Run, repeat } from './load.ts';
-import type { Bench } from './workloads.ts';
+import { type Bench, scriptsOn } from './workloads.ts';
 
 export const KINDS = ['cart', 'room', 'meter'] as const;
 const DEPLOYS_AT_ONCE = 2;
@@ -65,3 +65,14 @@ export async function deploymentsOn(
     if (Object(reply).count !== count + 4) throw new Error(`tenant ${index} miscounted ${count}`);
   };
 }
+
+/** A kind of code that many tenants execute. */
+export interface Load {
+  readonly name: string;
+  readonly start: (bench: Bench, tenants: number) => Run | Promise<Run>;
+}
+
+export const LOADS: readonly Load[] = [
+  { name: 'scripts', start: ({ node }) => scriptsOn(node) },
+  { name: 'deployments', start: deploymentsOn },
+];
