@@ -5,6 +5,7 @@
 import {
   failure,
   KeyedMutex,
+  keepNewest,
   LIMITS,
   limitConcurrency,
   type Result,
@@ -36,6 +37,10 @@ const whenProcessIsFree = limitConcurrency(PROCESSES_MAX);
 /** A tenant occupies one process at most. */
 const turns = new KeyedMutex();
 
+/** Applications submit the same short script many times, with different input. Each tenant finds only its own. */
+const compiled = new Map<string, string>();
+const CACHE = { scripts: 1_024, lengthMax: 8_192 };
+
 const refuse = (message: string): Result<never> =>
   failure('CODE_INVALID', { problems: [{ message }] });
 
@@ -45,7 +50,15 @@ export async function compileCode(source: string, tenant: string): Promise<Resul
   if (bytes > CODE_BYTES)
     return refuse(`It has ${bytes} bytes, and the limit is ${CODE_BYTES}. Pass data as input.`);
   if (!source.isWellFormed()) return refuse('It has a lone surrogate. Write it as an escape.');
-  return turns.take(tenant, () => whenProcessIsFree(() => compileInProcess(source)));
+  const key = `${tenant} ${source}`;
+  const known = compiled.get(key);
+  const body =
+    known === undefined
+      ? await turns.take(tenant, () => whenProcessIsFree(() => compileInProcess(source)))
+      : success(known);
+  if (body.ok && source.length <= CACHE.lengthMax)
+    keepNewest(compiled, key, body.value, CACHE.scripts);
+  return body;
 }
 
 async function compileInProcess(source: string): Promise<Result<string>> {

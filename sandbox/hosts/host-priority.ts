@@ -17,6 +17,8 @@ const LEVELS = [
 const POLL_INTERVAL_MS = 250;
 /** A series of calls that each compute this long takes as much from the node as one endless call. */
 const HEAVY_CALL_MS = 20;
+/** On a busy machine light calls take long too. After finding one, this many long calls are not measured. */
+const UNMEASURED_CALLS = 14;
 /** A tenant can keep many hosts busy in that way, so their priority falls further. */
 const SERIES = { afterCpuMs: 500, nice: 15, endsAfterIdleMs: 5_000 } as const;
 
@@ -28,6 +30,7 @@ export class HostPriority {
   /** When the latest call started or ended. */
   #changedMs = 0;
   #seriesCpuMs = 0;
+  #unmeasuredCalls = 0;
   /** The CPU time of the host at the end of the previous call, if that was long enough to read it. */
   #ranMs: number | undefined;
 
@@ -49,11 +52,13 @@ export class HostPriority {
     if (!this.#handle.yieldProcessor) return;
     this.#poll?.cancel();
     const before = this.#ranMs;
-    this.#ranMs =
-      this.#lapMs() < HEAVY_CALL_MS ? undefined : this.#handle.processorTimes?.()?.ranMs;
+    const isMeasured = this.#lapMs() >= HEAVY_CALL_MS && --this.#unmeasuredCalls < 0;
+    this.#ranMs = isMeasured ? this.#handle.processorTimes?.()?.ranMs : undefined;
     const usedMs = before === undefined ? 0 : (this.#ranMs ?? before) - before;
     // One light call does not end a series.
     this.#seriesCpuMs = usedMs < HEAVY_CALL_MS ? this.#seriesCpuMs / 2 : this.#seriesCpuMs + usedMs;
+    const wasStarved = isMeasured && before !== undefined && this.#seriesCpuMs < HEAVY_CALL_MS;
+    if (wasStarved) this.#unmeasuredCalls = UNMEASURED_CALLS;
   }
 
   #lapMs(): number {

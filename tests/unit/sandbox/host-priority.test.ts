@@ -23,3 +23,17 @@ it('lowers the priority during a series of heavy calls, but not of starved or li
   host.nowMs += 6_000;
   expect(niceAfter(1, 50)).toBe(0);
 });
+
+it('seldom reads the CPU time of a host whose light calls are starved', () => {
+  let [nowMs, readings] = [0, 0];
+  const priority = new HostPriority(
+    { processorTimes: () => ({ ranMs: ++readings }), yieldProcessor: () => undefined },
+    { clock: { monotonicMs: () => nowMs }, timers: { after: () => ({ cancel: () => undefined }) } },
+  );
+  for (let call = 0; call < 160; call++) {
+    priority.watch();
+    nowMs += 50;
+    priority.stop();
+  }
+  expect(readings).toBe(20);
+});
