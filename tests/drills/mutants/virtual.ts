@@ -5,8 +5,8 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: 'virtual actors: a change is acknowledged before it is written',
     file: 'cluster/virtual-actors/storage/actor-partition.ts',
-    from: 'return done.promise;',
-    to: 'void done;\n    return DURABLE;',
+    from: 'return this.#open.done.promise;',
+    to: 'return DURABLE;',
   },
   {
     name: 'virtual actors: a stale route is not looked up again',
