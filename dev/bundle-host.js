@@ -20,8 +20,7 @@ const COMMON = {
 /** What a host uses of modules that would take it 4 to 6 ms each to load. */
 const STAND_INS = {
   'node:module': 'export const createRequire = () => require;',
-  'node:perf_hooks': `const now = () => process.uptime() * 1000;
-    export const performance = { now, timeOrigin: Date.now() - now() };`,
+  'node:perf_hooks': 'export const performance = { now: $now, timeOrigin: Date.now() - $now() };',
 };
 
 /**
@@ -67,9 +66,9 @@ export async function bundleHost(root, dist) {
     outfile: join(dist, 'sandbox/host-main.cjs'),
     plugins: [lazyModules(validator.outputFiles[0].text)],
     banner: {
-      js: "'use strict';const $ownUrl=require('node:url').pathToFileURL(__filename).href;",
+      js: "'use strict';const $ownUrl=require('node:url').pathToFileURL(__filename).href,$now=()=>process.uptime()*1000;",
     },
-    define: { 'import.meta.url': '$ownUrl' },
+    define: { 'import.meta.url': '$ownUrl', 'performance.now': '$now' },
     // Node prints the line of an uncaught error, and the node keeps only part of a host's stderr.
     lineLimit: 200,
   });

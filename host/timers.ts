@@ -2,7 +2,6 @@
  * Real timers. They are unreferenced: the control port keeps a node alive, not a deadline that may
  * never matter.
  */
-import { performance } from 'node:perf_hooks';
 import type { Timers } from '../contracts/index.ts';
 import { realClock } from './clock.ts';
 
