@@ -113,7 +113,7 @@ const collector = new Collector({
   timers: realTimers,
   isCompact,
   residentBytes: memory.residentBytes,
-  isolates: () => compartments.isolates(),
+  compartments,
 });
 const os = ownProcess.readFacts();
 const reader = new FrameReader({

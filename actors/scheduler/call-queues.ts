@@ -1,4 +1,5 @@
 /** The calls that wait for a sandbox host, by tenant and workload. */
+import { formatDeployment } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import type { SandboxSettings } from '../../sandbox/index.ts';
 import type { Invocation } from '../execution.ts';
@@ -17,9 +18,14 @@ const RETAINED_MS = 300_000;
 /** The node counts as shared for this long after calls of two tenants. */
 const CONTENDED_MS = 5_000;
 
-/** Identifies the package and tenant of a call. */
-export const programOf = ({ skill, tenant }: Pick<Invocation, 'skill' | 'tenant'>): string =>
-  `${identityOf(skill)}@${skill.manifest.version} ${skill.contentHash.slice(0, 12)} of tenant ${tenant}`;
+/**
+ * Identifies the package and tenant of a call. A host serves one version of a deployment, and names it as the sender
+ * of its calls, so code that two versions have in common is two programs.
+ */
+export function programOf({ skill, tenant }: Pick<Invocation, 'skill' | 'tenant'>): string {
+  const code = `${identityOf(skill)}@${skill.manifest.version} ${skill.contentHash.slice(0, 12)}`;
+  return `${code}${skill.deployment ? ` in ${formatDeployment(skill.deployment)}` : ''} of tenant ${tenant}`;
+}
 
 /** Identifies the workload of a call. */
 export const keyOf = (call: Pick<Invocation, 'skill' | 'tenant' | 'lane'>): string =>

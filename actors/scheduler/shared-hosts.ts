@@ -3,7 +3,7 @@
  * tenant, and most of them are idle most of the time. The host belongs to one workload while that has calls in it, and
  * keeps a compartment for each of the others. A workload that delays them keeps the host for itself.
  */
-import { formatDeployment, type ThreadName } from '../../contracts/index.ts';
+import { formatDeployment, LIMITS, type ThreadName } from '../../contracts/index.ts';
 import { memoryClassOf, type SandboxSettings, SHARED_HOST, tierOf } from '../../sandbox/index.ts';
 import type { Invocation } from '../execution.ts';
 import type { CpuPermits } from './cpu-permits.ts';
@@ -26,6 +26,8 @@ const LONG_PATIENCE_MS = 500;
 /** Short waits count too, once they have recently added up to this. */
 const DELAYS = { msMax: 500, halfLifeMs: 1_000 };
 const APART_MS = 600_000;
+/** A turn that reaches its CPU limit in a shared host is executed again, and both executions must fit its time limit. */
+const TURN_CPU_MS_MAX = LIMITS.virtualTurnMs / 6;
 
 /** Returns the name of the workloads with which a call may share a host, or undefined if it needs its own. */
 export function sharingKeyOf(call: Invocation, settings: SandboxSettings = {}): string | undefined {
@@ -36,7 +38,7 @@ export function sharingKeyOf(call: Invocation, settings: SandboxSettings = {}): 
   if (!deployment || kinds.length + Math.min(1, workflows.length) < 2) return undefined;
   const isFit =
     settings.level !== 'strict' &&
-    (entry?.kind === 'actor' || isCompact === true) &&
+    (entry?.kind === 'actor' ? resources.cpuMs <= TURN_CPU_MS_MAX : isCompact === true) &&
     tierOf(skill.manifest, settings) === 'jit' &&
     skill.manifest.webAssembly !== true &&
     memoryClassOf(resources) <= SHARED_HOST.memoryClassMiB;

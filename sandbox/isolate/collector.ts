@@ -7,6 +7,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type ivm from 'isolated-vm';
 import type { Timers } from '../../contracts/index.ts';
+import type { Compartments } from './compartments.ts';
 import { HOST_IDLE_MS } from './run-limits.ts';
 
 export interface CollectorOptions {
@@ -14,7 +15,7 @@ export interface CollectorOptions {
   /** The host saves memory at the cost of CPU time. */
   readonly isCompact: boolean;
   readonly residentBytes: () => number;
-  readonly isolates: () => Promise<readonly ivm.Isolate[]>;
+  readonly compartments: Pick<Compartments, 'isolates' | 'collect'>;
 }
 
 const MIB = 1024 * 1024;
@@ -50,7 +51,8 @@ export class Collector {
     this.#isRunning = true;
     await execute();
     this.#isRunning = false;
-    if (this.#options.isCompact && this.#frameBytes >= FRAME_BYTES_MAX) this.#collectOwnHeap(FULL);
+    if (this.#options.isCompact && this.#frameBytes >= FRAME_BYTES_MAX)
+      this.#options.compartments.collect(() => this.#collectOwnHeap(FULL));
     if (this.#isWatching) this.#hasRun = true;
     else this.#awaitIdleness();
   }
@@ -58,7 +60,7 @@ export class Collector {
   #awaitIdleness(): void {
     [this.#isWatching, this.#hasRun] = [true, false];
     this.#options.timers.after(HOST_IDLE_MS, async () => {
-      const isolates = await this.#options.isolates();
+      const isolates = await this.#options.compartments.isolates();
       if (this.#isRunning || this.#hasRun) return this.#awaitIdleness();
       this.#isWatching = false;
       this.#collectAll(isolates);
@@ -66,11 +68,13 @@ export class Collector {
   }
 
   #collectAll(isolates: readonly ivm.Isolate[]): void {
-    const { residentBytes } = this.#options;
+    const { residentBytes, compartments } = this.#options;
     if (residentBytes() < this.#leanBytes + GROWTH_BYTES_MIN) return;
-    // Handles in the main heap keep objects of the isolates alive.
-    this.#collectOwnHeap(THOROUGH);
-    for (const isolate of isolates) collectIn(isolate);
+    compartments.collect(() => {
+      // Handles in the main heap keep objects of the isolates alive.
+      this.#collectOwnHeap(THOROUGH);
+      for (const isolate of isolates) collectIn(isolate);
+    });
     this.#leanBytes = residentBytes();
   }
 

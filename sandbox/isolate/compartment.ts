@@ -7,6 +7,7 @@ import type { ProcessMemory } from '../../host/index.ts';
 import type { AnswerFrame, Ending, RunFrame } from '../protocol/frames.ts';
 import { runCallBatch } from './call-batch.ts';
 import { GuestRun, type GuestRunOptions, type RunEnd } from './guest-run.ts';
+import { MemoryShare } from './memory-share.ts';
 import type { Skill } from './module-as-script.ts';
 import type { Realm } from './realm.ts';
 import { RealmPool } from './realm-pool.ts';
@@ -58,26 +59,19 @@ const NO_TURNS = {
 
 export class Compartment {
   readonly realms: RealmPool;
+  readonly share: MemoryShare;
   readonly #options: CompartmentOptions;
   readonly #meters: HostMeters;
   readonly #workflows: WorkflowInstances;
   #current: { readonly run: number; readonly guest: GuestRun } | undefined;
   #sourceLength = 0;
-  /** How much the process has grown while other compartments were in use. */
-  #foreignBytes = 0;
-  /** Resident memory when another compartment took over. */
-  #leftAtBytes: number | undefined;
-  /**
-   * Resident memory at the first run. V8 retains some memory across isolates, so the process is
-   * retired once it has grown too far past this.
-   */
-  #freshBytes: number | undefined;
   /** The latest run that restarted because of an unhandled rejection. */
   #rejectedRun: number | undefined;
 
   constructor(options: CompartmentOptions) {
     const { clock, timers, processCpuMs, memory, dataLimitBytes } = options;
-    const residentBytes = (): number => memory.residentBytes() - this.#foreignBytes;
+    const residentBytes = (): number => this.share.bytes();
+    this.share = new MemoryShare(memory.residentBytes);
     this.#options = options;
     this.#meters = { clock, timers, processCpuMs, residentBytes };
     this.realms = new RealmPool({ timers, memory, dataLimitBytes });
@@ -87,11 +81,8 @@ export class Compartment {
   /** Runs a frame in the resident realm if there is one for it, and otherwise in a fresh realm. */
   async execute(frame: RunFrame & Skill): Promise<void> {
     const { run, resources } = frame;
-    const { send, sendSoon, die, memory } = this.#options;
+    const { send, sendSoon, die } = this.#options;
     this.#sourceLength = frame.source.length;
-    if (this.#leftAtBytes !== undefined)
-      this.#foreignBytes += memory.residentBytes() - this.#leftAtBytes;
-    this.#leftAtBytes = undefined;
     if (frame.entry === 'workflow') {
       const end = await this.#workflows.run(frame);
       if (run > 0) send(doneJson(run, end, end.isBroken), end.texts);
@@ -126,11 +117,6 @@ export class Compartment {
   /** Suspends the run that waits for an answer, if there is one. */
   suspend(): void {
     this.#current?.guest.suspend();
-  }
-
-  /** Notes that another compartment executes next, so that its memory is not charged to this one. */
-  leave(): void {
-    this.#leftAtBytes ??= this.#options.memory.residentBytes();
   }
 
   /** Returns the isolate that the compartment keeps between runs. */
@@ -224,10 +210,9 @@ export class Compartment {
     this.realms.fill(realm.memoryMiB);
   }
 
+  /** V8 retains some memory across isolates, so the process is retired once it has grown too far since the first run. */
   #hasGrownTooFar(): boolean {
-    const nowBytes = this.#meters.residentBytes();
-    this.#freshBytes ??= nowBytes;
-    return nowBytes > this.#freshBytes + this.#retainedBytesMax + GROWTH_BYTES_MAX;
+    return this.share.grownBytes() > this.#retainedBytesMax + GROWTH_BYTES_MAX;
   }
 
   /**

@@ -8,6 +8,7 @@
  */
 import type ivm from 'isolated-vm';
 import { Compartment, type CompartmentOptions } from './compartment.ts';
+import { MemoryShare } from './memory-share.ts';
 import { ISOLATE_DATA_MIB } from './run-limits.ts';
 
 const PLACEHOLDER_BYTES = ISOLATE_DATA_MIB * 1024 * 1024;
@@ -37,6 +38,11 @@ export class Compartments {
     return all.filter((isolate) => isolate !== undefined);
   }
 
+  /** Executes a collection, which frees the garbage of all compartments. */
+  collect(collect: () => void): void {
+    MemoryShare.collect([...this.#byId.values().map(({ share }) => share)], collect);
+  }
+
   /** Returns the compartment with the first of these IDs, and discards those that are not listed. */
   async select(ids: readonly number[]): Promise<Compartment> {
     const [id = 0] = ids;
@@ -47,7 +53,8 @@ export class Compartments {
       await compartment.dispose();
     }
     const selected = this.#byId.getOrInsertComputed(id, () => new Compartment(this.#options));
-    if (selected !== this.#current) this.#current.leave();
+    if (selected !== this.#current) this.#current.share.leave();
+    selected.share.enter();
     this.#current = selected;
     this.#adjustPlaceholders();
     return selected;

@@ -158,6 +158,8 @@ export class HostedRun implements HostJob {
   readonly #secretCalls = new Set<number>();
   #waitedMs = 0;
   readonly #callerDeadline: TimerHandle | undefined;
+  /** The CPU time of the execution that reached a limit in a shared host. */
+  #discardedCpuMs = 0;
   #hostsLost = 0;
   /** The number of answers that the run had when it last lost a host. */
   #answersAtLastLoss = 0;
@@ -426,7 +428,8 @@ export class HostedRun implements HostJob {
    * host.
    */
   hostEnded(exit: SandboxExit): void {
-    if (this.#settled || this.#leavesSharedHost(exit.kind)) return;
+    if (this.#settled) return;
+    if (this.#isLimitInDoubt(exit.kind)) return this.#leaveSharedHost(exit.kind);
     const isLost = exit.kind === 'killed' && this.#ports.changed && !this.#isPlain;
     if (!isLost) return this.refuse(exitFailure(exit, this.#facts), exit);
     if (this.#phase.kind === 'waiting') {
@@ -446,15 +449,18 @@ export class HostedRun implements HostJob {
    * A shared host has less free memory than one of the actor's own, and spends more CPU time on garbage. No turn
    * may fail for that, so one that reaches a limit there is executed again. Lanes and batches have their own retries.
    */
-  #leavesSharedHost(limit: SandboxExit['kind']): boolean {
-    const { changed } = this.#ports;
+  #isLimitInDoubt(limit: SandboxExit['kind']): boolean {
     const isTurn = this.request.entry?.kind === 'actor' && !this.#batch;
-    const isInDoubt = this.#slot?.isShared && (limit === 'cpu' || limit === 'heap');
-    if (!isTurn || !isInDoubt || !this.isComputing || !changed) return false;
+    const isShared = this.#slot?.isShared === true && this.#ports.changed !== undefined;
+    return isTurn && isShared && this.isComputing && (limit === 'cpu' || limit === 'heap');
+  }
+
+  #leaveSharedHost(limit: SandboxExit['kind']): void {
+    // A host that the watchdog has ended reports no CPU time.
+    if (limit === 'cpu') this.#discardedCpuMs ||= this.request.resources.cpuMs;
     this.needsOwnHost = true;
     this.leaveHost();
-    changed();
-    return true;
+    this.#ports.changed?.();
   }
 
   get #inFlight(): number {
@@ -657,9 +663,10 @@ export class HostedRun implements HostJob {
   }
 
   #receiveDone({ ending, cpuMs, heapBytes, limitTouched, isBroken }: DoneFrame): void {
-    // The run learns of the exit, and decides then whether it has failed.
-    if (ending.kind === 'limit' && this.#slot?.isShared && this.request.entry?.kind === 'actor')
-      return this.#slot.endHost({ kind: ending.limit });
+    if (ending.kind === 'limit' && this.#isLimitInDoubt(ending.limit)) {
+      this.#discardedCpuMs = cpuMs;
+      return this.#slot?.endHost({ kind: ending.limit });
+    }
     const result = resultOf(redactedEnding(ending, this.#secrets), this.#facts);
     const missing = ending.kind === 'limit' ? undefined : this.#replayer?.missing();
     if (missing) return this.#diverged(missing);
@@ -703,6 +710,10 @@ export class HostedRun implements HostJob {
     const isTooLong =
       this.#argumentBytes + this.#hostCalls.answerBytes + this.#live.partBytes + outputBytes >
       REPORT_BYTES;
+    const cpuMs = Math.max(
+      host.cpuMs,
+      host.exit?.kind === 'cpu' ? this.request.resources.cpuMs : 0,
+    );
     const hitLimit = !result.ok && LIMIT_CODES.has(result.error.code);
     this.#settle({
       result,
@@ -712,10 +723,7 @@ export class HostedRun implements HostJob {
       tape: withKeyOrder(this.request, isTooLong ? { ...tape, effects: [] } : tape),
       usage: {
         wallMs: this.#ports.clock.monotonicMs() - this.#startMs,
-        cpuMs:
-          host.exit?.kind === 'cpu'
-            ? Math.max(host.cpuMs, this.request.resources.cpuMs)
-            : host.cpuMs,
+        cpuMs: cpuMs + this.#discardedCpuMs,
         heapPeakBytes: host.heapBytes,
         hostCalls: this.#calls - this.#inheritedCalls,
         egressBytes: this.#hostCalls.egressBytes,

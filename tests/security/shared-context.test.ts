@@ -150,8 +150,9 @@ test.each([
 
 test('a run whose rejections keep causing others ends its host before another run is reported', async () => {
   const { deliver } = await (await hostFor(world, source))();
-  const fail =
-    'const fail = () => void Promise.reject(Object.defineProperty(new Error(), "message", { get: fail }));';
+  // isolated-vm holds a rejected promise weakly, so a collection would end the chain if nothing else kept it.
+  const fail = `const kept = [];
+    const fail = () => void kept.push(Promise.reject(Object.defineProperty(new Error(), "message", { get: fail })));`;
   await expect(
     deliver(signal('code', `${fail} ctx.query('last', fail)`), 'last'),
   ).rejects.toMatchObject({ code: 'SKILL_CPU_EXCEEDED' });

@@ -1,6 +1,8 @@
 /** The workflows and actors of one deployment take turns in one sandbox host, and keep their own state and limits. */
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
+import { connect } from '../../../entry/app.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { workflowNode } from '../../support/workflows.ts';
@@ -99,6 +101,16 @@ it('fails only the turn that spins, and then keeps its kind apart', FULL, async 
   const { starts } = await hosts();
   expect([await ask('a'), await ask('c')]).toEqual(['a 3 2', 'c 1 1']);
   expect(await hosts()).toMatchObject({ starts });
+});
+
+it('counts the CPU time of both executions of a turn that reaches its limit', FULL, async () => {
+  const dataDir = folderWith({});
+  const { node, ask } = await open({ dataDir, http: { port: 0 }, control: true });
+  const created = await skeinInProcess(['keys', 'create', 'ops', '--role', 'admin'], dataDir);
+  const key = created.stdout.trim();
+  await using app = await connect({ url: node.httpUrl, key });
+  expect(await ask('b', 'spin')).toBe('SKILL_CPU_EXCEEDED');
+  expect((await app.usage()).cpuMs).toBeGreaterThanOrEqual(2 * 300);
 });
 
 it('answers a turn that waits for another kind in the same host', FULL, async () => {

@@ -531,6 +531,7 @@ describe('the actors of one deployment', () => {
       deployment: { ...deployment, version },
     },
     entry: { kind: 'actor' },
+    resources: { ...DEFAULT_RESOURCES, cpuMs: 5_000 },
     input,
   });
   const turns =
@@ -556,7 +557,31 @@ describe('the actors of one deployment', () => {
     expect(await finish([rounds()])).toEqual([[1, 3]]);
   });
 
-  it.each([{ cpuMs: 5_000 }, { waitMs: 4_000 }])(
+  it('move to the host of the next version, also if their code is unchanged', async () => {
+    const { call, status, finish } = open();
+    const startsAfter = async (kinds, version) => {
+      for (const kind of kinds) await call('t', turnOf(kind, {}, version));
+      return (await status()).starts;
+    };
+    const scenario = async () => [
+      await startsAfter(KINDS, '1'),
+      await startsAfter(KINDS, '2'),
+      await startsAfter(['d'], '2'),
+    ];
+    expect(await finish([scenario()])).toEqual([[1, 2, 2]]);
+  });
+
+  it('do not share a host if two executions of a turn could exceed its time limit', async () => {
+    const { call, status, finish } = open();
+    const scenario = async () => {
+      await call('t', turnOf('a'));
+      await call('t', { ...turnOf('b'), resources: { ...DEFAULT_RESOURCES, cpuMs: 15_000 } });
+      return (await status()).starts;
+    };
+    expect(await finish([scenario()])).toEqual([2]);
+  });
+
+  it.each([{ cpuMs: 4_000 }, { waitMs: 4_000 }])(
     'leave their host to a turn with %j, and share the next',
     async (slow) => {
       const { call, status, finish, system } = open();
