@@ -54,12 +54,12 @@ function copyAddon(): void {
   const to = join(dist, 'sandbox/isolated-vm');
   const filter = (path: string): boolean =>
     !path.includes('/prebuilds/win32') && (!path.endsWith('.node') || path.includes(NODE_ABI));
-  for (const name of ['prebuilds', 'isolated-vm.js', 'LICENSE'])
+  for (const name of ['prebuilds', 'LICENSE'])
     fs.cpSync(join(from, name), join(to, name), { recursive: true, filter });
   const { name, version, license } = JSON.parse(
     fs.readFileSync(join(from, 'package.json'), 'utf8'),
   );
-  const manifest = { name, version, license, type: 'commonjs', main: 'isolated-vm.js' };
+  const manifest = { name, version, license };
   fs.writeFileSync(join(to, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
 }
 

@@ -21,7 +21,7 @@ function packagedBinaries(): readonly string[] {
   return files.sort().map((file) => join(folder, file));
 }
 
-/** A binary for another C library fails to load. Trying it takes less time than loading `node-gyp-build`. */
+/** A binary for another C library fails to load, and trying it is faster than detecting the library. */
 function loadFirstOf(files: readonly string[]): Addon {
   let firstError: unknown;
   for (const file of files) {

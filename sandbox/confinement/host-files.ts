@@ -12,7 +12,7 @@ const MODULES = 'node_modules';
 const LINKER_CACHE = '/etc/ld.so.cache';
 /** The folders that `host-main` imports from. */
 const HOST_FOLDERS = ['sandbox', 'host'];
-/** The packages that `host-main` loads. `node-gyp-build` locates the isolated-vm addon. */
+/** The packages that `host-main` loads in a checkout. The build bundles them, unless it has no binary for the platform. */
 export const HOST_PACKAGES = ['isolated-vm', 'typebox', 'node-gyp-build'];
 
 /**

@@ -101,12 +101,14 @@ describe('the shipped examples', () => {
 });
 
 describe('when a sandbox host cannot start', () => {
-  const loader = join(installed, 'dist/sandbox/isolated-vm/isolated-vm.js');
-  const reason = 'RangeError: the addon is damaged';
+  const reason = process.platform === 'linux' ? 'invalid ELF header' : 'mach-o';
   beforeAll(() => {
-    const intact = fs.readFileSync(loader);
-    fs.writeFileSync(loader, "throw new RangeError('the addon is damaged');");
-    return () => fs.writeFileSync(loader, intact);
+    const binaries = fs.globSync(join(installed, 'dist/sandbox/isolated-vm/prebuilds/*/*.node'));
+    const intact = binaries.map((file) => [file, fs.readFileSync(file)]);
+    for (const file of binaries) fs.writeFileSync(file, 'the addon is damaged'.repeat(10));
+    return () => {
+      for (const [file, bytes] of intact) fs.writeFileSync(file, bytes);
+    };
   });
 
   it.each([
