@@ -7,7 +7,8 @@ import { type Result, success, type TurnOutput } from '../../contracts/index.ts'
 import type { HostEffects } from '../../sandbox/index.ts';
 import { ANSWER_LENGTH, answerReads, OpenStorages, readableIn } from '../effects/storage-reads.ts';
 import type { TurnRunner } from './durable-actor-type.ts';
-import { hasSideEffects, runTurn } from './execute-turn.ts';
+import { runTurn } from './execute-turn.ts';
+import { hasSideEffects } from './pool-call.ts';
 import { type KindDependencies, TurnCalls } from './turn-calls.ts';
 import { checkMessages } from './turn-output.ts';
 import type { DurableActorTurn } from './turn-request.ts';

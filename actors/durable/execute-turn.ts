@@ -5,7 +5,6 @@ import {
   hostWaitIn,
   type Json,
   type Result,
-  type SkillPackage,
   success,
   type TurnInput,
 } from '../../contracts/index.ts';
@@ -17,6 +16,7 @@ import {
   askMsOf,
   callPool,
   type Executed,
+  hasSideEffects,
   type PoolCall,
   type TurnDependencies,
 } from './pool-call.ts';
@@ -29,11 +29,6 @@ import { checkMethod, readTurnOutput } from './turn-output.ts';
 import type { DurableActorTurn, EndedTurn, StoredActorState } from './turn-request.ts';
 
 export type { TurnDependencies };
-
-/** Capabilities through which nothing that depends on the state can leave the node, except log lines. */
-const CONTAINED: ReadonlySet<string> = new Set(['log', 'clock', 'random']);
-export const hasSideEffects = ({ capabilities = {}, sandbox }: SkillPackage['manifest']): boolean =>
-  sandbox === false || Object.keys(capabilities).some((name) => !CONTAINED.has(name));
 
 /**
  * Executes a turn without changing the stored state. Fails with the errors of a skill call or

@@ -15,6 +15,7 @@ import { type CallContract, type ContractTerms, resourcesOf } from '../resource-
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { forwardTurn, nodeForTurn } from './forwarded-turn.ts';
+import { notProcessed, waitLimitOf } from './host-wait.ts';
 import type { DurableActorTurn } from './turn-request.ts';
 
 /** The node services that a turn depends on. */
@@ -56,6 +57,11 @@ export interface Executed {
   readonly resources: CallContract['resources'];
 }
 
+/** Capabilities through which nothing that depends on the state can leave the node, except log lines. */
+const CONTAINED: ReadonlySet<string> = new Set(['log', 'clock', 'random']);
+export const hasSideEffects = ({ capabilities = {}, sandbox }: SkillPackage['manifest']): boolean =>
+  sandbox === false || Object.keys(capabilities).some((name) => !CONTAINED.has(name));
+
 /** The time that a turn has beside its waits for host calls. */
 const MARGIN_MS = 5_000;
 
@@ -68,7 +74,7 @@ export const turnMsOf = ({ manifest }: SkillPackage): number =>
 /** A turn must end before its activation is abandoned for taking too long. */
 export const askMsOf = (skill: SkillPackage): number => turnMsOf(skill) - 1_000;
 
-/** Fails if the pool does not answer. */
+/** Fails if the pool does not answer. That is OVERLOADED if the turn has had no effect, and has not caused the delay. */
 export async function callPool(
   call: PoolCall,
   contract: CallContract,
@@ -82,21 +88,41 @@ export async function callPool(
   const wallMs = Math.min(contract.resources.wallMs, turnMsOf(call.skill) - MARGIN_MS);
   const resources = { ...contract.resources, wallMs };
   const startWallMs = Math.floor(system.clock.wallMs());
-  const invocation = { ...call, ...contract, resources, attempt: 1, seed: call.task, startWallMs };
+  const sinceMs = system.clock.monotonicMs();
+  // A turn that has not started can be refused. One that starts too late ends with an unknown outcome.
+  const startByMs = Math.min(call.startByMs ?? Infinity, waitLimitOf(sinceMs + timeoutMs, sinceMs));
+  const invocation = {
+    ...call,
+    ...contract,
+    resources,
+    attempt: 1,
+    seed: call.task,
+    startWallMs,
+    startByMs,
+  };
   const node = affinity && nodeForTurn(invocation, affinity);
-  const sinceMs = node && system.clock.monotonicMs();
   let execution =
     node && (await forwardTurn(node, invocation, { system, affinity, trace, timeoutMs }));
   if (!execution) {
-    const spentMs = sinceMs === undefined ? 0 : system.clock.monotonicMs() - sinceMs;
+    const spentMs = node ? system.clock.monotonicMs() - sinceMs : 0;
     const answer = await system.ask(pool as RefOf<typeof skillPoolActor>, 'invoke', invocation, {
       timeoutMs: Math.max(1, Math.ceil(timeoutMs - spentMs)),
       ...(trace ? { trace } : {}),
     });
-    if (answer.kind !== 'answered') return { ok: false, error: answer.error };
+    if (answer.kind !== 'answered')
+      return answer.error.code === 'ASK_TIMEOUT' && isHarmlessToRepeat(invocation)
+        ? notProcessed('its time ran out while it waited for a sandbox')
+        : { ok: false, error: answer.error };
     execution = answer.value;
   }
   affinity?.record(call.tenant, execution.usage.cpuMs);
   onUsage?.(execution.usage);
   return success({ execution, resources });
+}
+
+/** Only the commit makes such a turn take effect, and its own limits would have ended it in time. */
+function isHarmlessToRepeat({ skill, entry, resources }: Invocation): boolean {
+  const isBatch = entry?.kind === 'actor' && entry.batch !== undefined;
+  const isContained = isBatch || !hasSideEffects(skill.manifest);
+  return isContained && resources.cpuMs + resources.wallMs < askMsOf(skill);
 }

@@ -86,6 +86,8 @@ export interface Sharing {
   compartments: number;
   /** When it last got a call while it had none. */
   busySinceMs: number;
+  /** When it last reported that none of its calls computes. */
+  waitsSinceMs: number;
   /** How long calls have waited for it. */
   readonly delaysMs: RecentUsage;
 }

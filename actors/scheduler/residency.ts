@@ -75,6 +75,10 @@ export function leastLoaded(
   return hosts.entries().reduce((least, each) => (each[1] < least[1] ? each : least));
 }
 
+/** Whether another host of a workload would fit the memory budget without an eviction. */
+export const hasRoomFor = ({ slots, capacity }: Situation, { reservedBytes }: Workload): boolean =>
+  sumOf(slots) + reservedBytes <= capacity.memoryBytes;
+
 /** Decides whether a request fits, and otherwise what has to happen first. */
 export function judge(situation: Situation, request: Request): Verdict {
   const { capacity, nowMs, slots } = situation;

@@ -18,11 +18,14 @@ import {
   type Workload,
 } from './model.ts';
 import { RecentUsage } from './recent-usage.ts';
+import { hasRoomFor } from './residency.ts';
 
 /** A call waits this long for a shared host if another host could execute it meanwhile. That is about one start. */
 const PATIENCE_MS = 100;
-/** The same if another host would only compete for the CPU, or the call ahead is loading its module. */
+/** The same if another host would only compete for the CPU. */
 const LONG_PATIENCE_MS = 500;
+/** The same if the call ahead loads its module, or computes while another host would displace one. Both end by themselves. */
+const LONGEST_PATIENCE_MS = 5_000;
 /** Short waits count too, once they have recently added up to this. */
 const DELAYS = { msMax: 500, halfLifeMs: 1_000 };
 const APART_MS = 600_000;
@@ -68,10 +71,11 @@ export function hostToBorrow(
 export function crowdedHost(
   queue: Queue,
   threads: readonly ThreadName[],
-  { nowMs, capacity }: Situation,
+  situation: Situation,
   { total }: CpuPermits,
 ): Slot | undefined {
   const { workload } = queue;
+  const { nowMs, capacity } = situation;
   if (!workload.sharedSlots) return undefined;
   const slot =
     workload.slots.values().find(({ sharing }) => sharing) ??
@@ -80,12 +84,17 @@ export function crowdedHost(
   const isComputing = slot.computesSinceMs !== undefined;
   // A workload's own calls take turns with those that wait.
   if (slot.workload === workload && !isComputing) return undefined;
+  const call = firstCallOf(queue);
+  // A call that has just finished looks like one that waits, until its answer arrives.
+  const blockedMs = isComputing ? 0 : nowMs - Math.max(call.sinceMs, slot.sharing.waitsSinceMs);
+  const delayMs = isComputing ? delayOf(call, slot, nowMs) : 0;
+  if (blockedMs >= PATIENCE_MS || delayMs >= LONGEST_PATIENCE_MS) return slot;
   const hasIdleCore = total.short + total.long < capacity.cores;
-  const isSlow = isLoading(slot) || (isComputing && !hasIdleCore);
   const isCrowded =
-    delayOf(firstCallOf(queue), slot, nowMs) >= (isSlow ? LONG_PATIENCE_MS : PATIENCE_MS) ||
+    delayMs >= (hasIdleCore ? PATIENCE_MS : LONG_PATIENCE_MS) ||
     (hasIdleCore && slot.sharing.delaysMs.at(nowMs) >= DELAYS.msMax);
-  return isCrowded ? slot : undefined;
+  // On a busy machine every call is slow. More hosts would only add starts and evictions to its load.
+  return isCrowded && !isLoading(slot) && hasRoomFor(situation, workload) ? slot : undefined;
 }
 
 /** Makes a new slot a shared one, if its workload may share. */
@@ -93,7 +102,13 @@ export function offerHost(slot: Slot, nowMs: number): void {
   const { workload } = slot;
   if (!mayShare(workload, nowMs)) return;
   const delaysMs = new RecentUsage(DELAYS.halfLifeMs);
-  slot.sharing = { residents: new Map(), compartments: 0, busySinceMs: Infinity, delaysMs };
+  slot.sharing = {
+    residents: new Map(),
+    compartments: 0,
+    busySinceMs: Infinity,
+    waitsSinceMs: nowMs,
+    delaysMs,
+  };
   workload.sharedSlots?.add(slot);
   addResident(slot.sharing, workload);
 }

@@ -217,7 +217,9 @@ export function recordReport(state: PoolState, report: SlotReport, ctx: ActorCon
     case 'waiting':
       slot.isProbed = false;
       // The report is stale if the slot has been given a call since.
-      if (slot.assigned === report.assigned) slot.computesSinceMs = undefined;
+      if (slot.assigned !== report.assigned) return;
+      slot.computesSinceMs = undefined;
+      if (slot.sharing) slot.sharing.waitsSinceMs = ctx.clock.monotonicMs();
       return;
     case 'measured':
       // The reading is stale if a call has ended since.

@@ -145,7 +145,10 @@ export class LaneSession {
       this.#moveTo(kind === 'shared' ? 'alone' : 'exclusive');
   }
 
-  /** Memory is measured for a whole host, so only a run that has one to itself fails for memory. */
+  /**
+   * Memory is measured for a whole host, so only a run that has one to itself fails for memory. A run that
+   * has crashed a host gets its own too, because its retries would otherwise have the lane of other runs quarantined.
+   */
   #afterFailure(
     error: SkeinError,
     { report, isOwn, neighbours }: LaneOutcome,
@@ -161,8 +164,9 @@ export class LaneSession {
     }
     if (isOwn || !isLimit) this.#sharing?.keepApart();
     if (!isLimit || this.#lane.kind === 'exclusive') return report;
-    if (isOwn && code !== 'SKILL_HEAP_EXCEEDED') return report;
-    if (isOwn && neighbours > 0) this.#overflowedWith = neighbours + 1;
+    const isHeap = code === 'SKILL_HEAP_EXCEEDED';
+    if (isOwn && !isHeap && code !== 'SANDBOX_DIED') return report;
+    if (isOwn && isHeap && neighbours > 0) this.#overflowedWith = neighbours + 1;
     this.#moveTo(isOwn ? 'exclusive' : 'alone');
     return LOST;
   }

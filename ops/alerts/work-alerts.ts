@@ -98,13 +98,20 @@ export function mostFailingWorkflow(work: WorkFacts | undefined): AlertCulprit |
     : undefined;
 }
 
+/** A refused turn is no fault of the code, so `skein failures` does not list it. */
+const OVERLOAD_ADVICE =
+  'the turns were refused for lack of capacity; if skein status shows calls that wait for sandbox hosts, raise --host-memory or add nodes';
+
 function turnAlert(work: RecentWork): WorkAlert {
   const { tenant, name: kind, method, version, lastKey: key } = work;
   const subject = `${shown(kind)}.${shown(method)} of tenant ${tenant}`;
   return {
     name: `${subject} is failing`,
     summary: `${subject} is failing: ${describeFailures(work, 'turns')} for the key ${shown(key)}${version && ` on ${version}`}`,
-    advice: `\`skein failures --actor ${kind}\` shows the error and its source line; then follow skein runbook failing-work`,
+    advice:
+      work.lastCode === 'OVERLOADED'
+        ? OVERLOAD_ADVICE
+        : `\`skein failures --actor ${kind}\` shows the error and its source line; then follow skein runbook failing-work`,
     culprit: { tenant, kind, method, key, ...(version && { version }) },
   };
 }
@@ -195,7 +202,7 @@ export function hotKeyAlerts(node: NodeId, hotKeys: readonly HotKey[] = []): rea
       name: `${kind} actors${tenant === DEFAULT_TENANT ? '' : ` of tenant ${tenant}`} are overloaded on ${node}`,
       summary: `the actor ${kind}/${shown(key)} of tenant ${tenant} on ${node} ${effect}, because ${isRefusing ? 'they' : 'messages'} arrive faster than it handles them`,
       advice:
-        'skein top shows the longest mailboxes; spread the work over more keys, or slow the senders',
+        'skein top shows the longest mailboxes; spread the work over more keys, or slow the senders; if skein status shows calls that wait for sandbox hosts, add capacity instead',
       culprit: { tenant, kind, key },
     };
   });

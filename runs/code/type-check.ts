@@ -90,7 +90,11 @@ async function runCompiler({ source, declarations, compiler }: TypeCheck): Promi
   const problems = problemsAmong(diagnostics, source, declarations);
   if (problems.length > 0) return failure('CODE_INVALID', { problems });
   if (diagnostics.length > 0) return success(undefined);
-  const reason = fault ?? (output.trim().slice(0, 500) || `tsc exited with code ${exitCode}`);
+  const ending =
+    exitCode === null
+      ? 'tsc was killed, perhaps for lack of memory; submit the code again'
+      : `tsc exited with code ${exitCode}`;
+  const reason = fault ?? (output.trim().slice(0, 500) || ending);
   return failure('TYPE_CHECK_UNAVAILABLE', { reason });
 }
 

@@ -7,7 +7,13 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { failure, type ProcessSpec, type Result, success } from '../../contracts/index.ts';
+import {
+  failure,
+  type ProcessSpec,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
 import {
   type LaunchCandidate,
   type LaunchTools,
@@ -43,6 +49,8 @@ interface Machine {
 }
 
 const START_MS = 60_000;
+/** A parser recurses once for each term of a long sum. This is the stack of a worker thread, and half of a process's usual one. */
+const STACK_FLAG = '--stack-size=4000';
 const MIB = 2 ** 20;
 const { launcher } = operatingSystem;
 
@@ -65,7 +73,9 @@ export async function startParser<Job, Answer>(
   const known = proven.get(key);
   let reason = 'it did not become ready in time';
   for (const candidate of known ? [known] : candidates) {
-    const parser = launch<Job, Answer>(program, tools, candidate);
+    const scratch = program.hasScratchFolder ? makeScratchFolder() : success(undefined);
+    if (!scratch.ok) return scratch;
+    const parser = launch<Job, Answer>(program, tools, candidate, scratch.value);
     const ready = await parser.next<{ readonly os?: OsFacts }>(START_MS);
     if (typeof ready === 'object') {
       proven.set(key, candidate);
@@ -85,15 +95,22 @@ export async function startParser<Job, Answer>(
   return failure('SANDBOX_UNAVAILABLE', { reason: `a parser process failed to start: ${reason}` });
 }
 
+function makeScratchFolder(): Result<string> {
+  try {
+    return success(realpathSync(mkdtempSync(join(tmpdir(), 'skein-build-'))));
+  } catch (thrown) {
+    const reason = `a parser process needs a temporary folder; set TMPDIR to a writable one: ${reasonOf(thrown)}`;
+    return failure('SANDBOX_UNAVAILABLE', { reason });
+  }
+}
+
 function launch<Job, Answer>(
-  { entry, memoryMiB, packages = [], hasScratchFolder }: ParserProgram,
+  { entry, memoryMiB, packages = [] }: ParserProgram,
   tools: LaunchTools,
   { confinement, cgroups }: LaunchCandidate,
+  scratchFolder: string | undefined,
 ): ParserProcess<Job, Answer> {
   const main = fileURLToPath(entry);
-  const scratchFolder = hasScratchFolder
-    ? realpathSync(mkdtempSync(join(tmpdir(), 'skein-build-')))
-    : undefined;
   const cgroup = cgroups?.make(memoryMiB * MIB);
   const wrapper = launcher.confine({
     tools,
@@ -107,6 +124,7 @@ function launch<Job, Answer>(
     ...wrapper.args,
     process.execPath,
     ...wrapper.nodeFlags,
+    STACK_FLAG,
     main,
     ...packages,
   ];

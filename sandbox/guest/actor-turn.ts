@@ -79,6 +79,7 @@ const stoppedBy = (stopped) => ({ reply: null, state: {}, reminders: [], passiva
 const turn = (actor, schemas, input, ctx, readStorage) => new Promise((resolve, reject) => {
   const stop = (reads) => new Promise(() => resolve(stoppedBy({ reads })));
   const reader = readerOf(input.reads, input.canRead ? readStorage : stop);
+  followWithConsole(input.reads && reader);
   execute(actor, schemas, input, ctx, reader).then(resolve, (thrown) => {
     if (isInvalidValue(thrown)) resolve(stoppedBy({ output: thrown.mismatch }));
     else reject(thrown);
@@ -89,6 +90,17 @@ const turn = (actor, schemas, input, ctx, readStorage) => new Promise((resolve, 
 const withoutRepeats = (log, { isRepeating }) => Object.fromEntries(
   Object.keys(log).map((level) => [level, (message, fields) => (isRepeating() ? undefined : log[level](message, fields))]),
 );
+
+/* The console outlives the turns of a resident actor, so it is wrapped once, and asks the reader of the current turn. */
+let consoleReader;
+let isConsoleWrapped = false;
+const followWithConsole = (reader) => {
+  consoleReader = reader;
+  if (!reader || isConsoleWrapped) return;
+  isConsoleWrapped = true;
+  for (const [level, write] of Object.entries(console))
+    if (typeof write === 'function') Reflect.set(console, level, (...values) => (consoleReader?.isRepeating() ? undefined : write(...values)));
+};
 
 const warnIfGranted = ({ log }, message, fields) => {
   try {

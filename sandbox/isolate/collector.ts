@@ -22,6 +22,8 @@ const MIB = 1024 * 1024;
 const FRAME_BYTES_MAX = 4 * MIB;
 /** A thorough collection costs as much as several runs, so an idle host repeats it only after it has grown this much. */
 const GROWTH_BYTES_MIN = 3 * MIB;
+/** This is generous, because a new context takes less than 1 MiB. */
+const CONTEXT_BYTES_MAX = 8 * MIB;
 const FULL = { type: 'major', execution: 'sync' } as const;
 /** This kind of collection also compacts the heap, and returns its free pages to the system. */
 const THOROUGH = { ...FULL, flavor: 'last-resort' } as const;
@@ -90,7 +92,11 @@ function collectIn(isolate: ivm.Isolate): void {
   if (isolate.isDisposed) return;
   const heap = isolate.getHeapStatisticsSync();
   // In a full isolate the context could exceed the memory limit, and the next run would fail for it.
-  if (heap.used_heap_size + heap.externally_allocated_size > heap.heap_size_limit / 2) return;
+  if (
+    heap.used_heap_size + heap.externally_allocated_size >
+    heap.heap_size_limit - CONTEXT_BYTES_MAX
+  )
+    return;
   const context = withGc(() => isolate.createContextSync());
   context.evalSync(`gc(${JSON.stringify(THOROUGH)})`);
   context.release();

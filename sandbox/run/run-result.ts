@@ -156,9 +156,9 @@ export function exitFailure(
   }
 }
 
-/** V8 prints the list of recent collections first, and sometimes nothing else. */
+/** V8 prints the list of recent collections first, and sometimes nothing else. An array of over 1 GiB has an "invalid size". */
 const OUT_OF_MEMORY =
-  /out of memory|heap limit|allocation failed|Failed to reserve|bad_alloc|<--- Last few GCs --->/i;
+  /out of memory|heap limit|allocation failed|Failed to reserve|bad_alloc|Fatal JavaScript invalid size|<--- Last few GCs --->/i;
 
 /**
  * Returns the error line from stderr if there is one. Node prints the source position before it.

@@ -102,7 +102,8 @@ const HINTS: Readonly<Record<string, string>> = {
   EventSource: NETWORK,
   SharedArrayBuffer: NO_MEMORY,
   Atomics: NO_MEMORY,
-  WebAssembly: 'set `"webAssembly": true` in skill.json; it is not available in jitless hosts',
+  WebAssembly:
+    'only a skill can use it, with `"webAssembly": true` in skill.json, and not in a jitless host',
   window: 'there is no browser in the sandbox',
   document: 'there is no browser in the sandbox',
   console: 'use ctx.log for logging',

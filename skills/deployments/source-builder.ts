@@ -1,4 +1,5 @@
 /** Builds uploaded source files in a confined process, whose time and memory are bounded. */
+import { fileURLToPath } from 'node:url';
 import {
   type BuildSettings,
   type BuiltDeployment,
@@ -10,7 +11,7 @@ import {
   success,
   type TimerHandle,
 } from '../../contracts/index.ts';
-import { type OsLayers, programBeside, realTimers } from '../../host/index.ts';
+import { fileStamp, type OsLayers, programBeside, realTimers } from '../../host/index.ts';
 import type { ParserProcess, StartedParser } from '../../sandbox/index.ts';
 import { declaredPackages, installedPackage } from '../bundler/npm-project.ts';
 import { refuseFiles } from './source-imports.ts';
@@ -69,7 +70,9 @@ export class SourceBuilder {
     void this.#child?.close();
   }
 
-  async #build({ tenant, files, packages, project, reuseContext }: SourceUpload): Promise<Answer> {
+  async #build(upload: SourceUpload): Promise<Answer> {
+    const { tenant, files, packages, project, reuseContext } = upload;
+    const earlier = this.#child;
     if (this.#isClosed) return STOPPING;
     this.#idle?.cancel();
     const folders = await Promise.all(
@@ -89,6 +92,8 @@ export class SourceBuilder {
       return reply.answer;
     }
     child.kill();
+    // A process that has been idle may have lost its temporary folder, or have been killed meanwhile.
+    if (child === earlier && reply !== 'late') return this.#build(upload);
     const reason =
       reply === 'late'
         ? `the build took more than ${LIMITS.sourceBuildMs / 1_000} s`
@@ -100,7 +105,9 @@ export class SourceBuilder {
     tenant: string,
     folders: readonly string[],
   ): Promise<Result<ParserProcess<SourceJob, Answer>>> {
-    const purpose = JSON.stringify([this.#separatesTenants && tenant, folders]);
+    // The process sees folders through mounts, which would go on showing those that an install has replaced.
+    const stamps = [fileURLToPath(ENTRY), ...folders].map(fileStamp);
+    const purpose = JSON.stringify([this.#separatesTenants && tenant, folders, stamps]);
     if (this.#child?.isAlive && purpose === this.#purpose) return success(this.#child);
     this.#child?.kill();
     const started = await startBundler(folders);

@@ -11,9 +11,11 @@ import Type from 'typebox';
 import {
   type ByteStream,
   checker,
+  failure,
   type Log,
   type Random,
   type Result,
+  reasonOf,
   type StreamAddress,
   type StreamListener,
   type Streams,
@@ -85,10 +87,12 @@ export class DirectLinks implements DirectPathProvider {
   readonly #open = new Set<ByteStream>();
   #isClosed = false;
 
-  /** Starts listening. Fails with PORT_UNAVAILABLE. */
+  /** Starts listening. Fails with PORT_UNAVAILABLE or FILE_UNWRITABLE. */
   static async start(options: DirectOptions): Promise<Result<DirectLinks>> {
     const { streams, sessions, host, port = 0 } = options;
-    const folder = await streams.socketFolder();
+    const folder = await streams.socketFolder().catch(reasonOf);
+    if (typeof folder === 'string')
+      return failure('FILE_UNWRITABLE', { file: 'the temporary folder (TMPDIR)', reason: folder });
     const addresses: StreamAddress[] = [{ kind: 'unix', path: `${folder.path}/link` }];
     if (host !== undefined) addresses.push({ kind: 'tls', host, port });
     const listeners: StreamListener[] = [];

@@ -13,6 +13,7 @@ import {
   DEFAULT_TENANT,
   failure,
   inTraceOfCaller,
+  isOutage,
   isRunId,
   type Json,
   keepEncoded,
@@ -238,11 +239,11 @@ export function logFailure(
   log: Log,
   outcome: Extract<StructuredOutcome, { ok: false }>,
   { tenant, callerTrace, names }: FailedRun,
+  message = outcome.error.code === 'RUN_CANCELLED' ? 'run cancelled' : 'run failed',
 ): void {
   const { runId: run, correlationId, step, error } = outcome;
   const ids = logIdsOf({ correlationId, callerTrace });
   const facts = { run, ...ids, ...names, tenant, ...(step === undefined ? {} : { step }) };
-  const message = error.code === 'RUN_CANCELLED' ? 'run cancelled' : 'run failed';
   log.warn(message, { ...facts, code: error.code, error: whyFailed(outcome) });
 }
 
@@ -259,8 +260,10 @@ export function logRejection(
   const tenant = textIn(() => Object(request).tenant) ?? DEFAULT_TENANT;
   const { correlationId, error } = outcome;
   const facts = { schedule, correlationId, tenant, code: error.code, error: whyFailed(outcome) };
+  // After an outage, the caller repeats the start with the same ID, and the run may succeed.
+  const message = isOutage(error) ? 'run could not start' : undefined;
   if (schedule === undefined)
-    logFailure(log, outcome, { tenant, callerTrace: callerTraceIn(request) });
+    logFailure(log, outcome, { tenant, callerTrace: callerTraceIn(request) }, message);
   else log.warn('schedule could not start its run', facts);
 }
 

@@ -35,6 +35,10 @@ it.each([
   expect(await compile(source)).toMatchObject(refusal(problem));
 });
 
+it('compiles a sum of 20,000 terms', async () => {
+  expect(await compile(`return ${Array(20_000).fill(1).join('+')}`)).toMatchObject({ ok: true });
+});
+
 it('refuses code that is too deep for the parser, and still compiles the next', async () => {
   const deep = `return ${'('.repeat(100_000)}1${')'.repeat(100_000)}`;
   expect(await compile(deep)).toMatchObject(

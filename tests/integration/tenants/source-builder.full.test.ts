@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, expect, it, vi } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import { realProcesses } from '../../../host/index.ts';
 import { decompress, SourceBuilder } from '../../../skills/index.ts';
@@ -40,12 +40,52 @@ it('bundles a workspace package with its dependencies, which are linked as pnpm 
   expect(JSON.stringify(await decompress(code))).toContain('innermost');
 });
 
+it('bundles the new version of a package after an install has replaced node_modules', async () => {
+  const files = { 'a.ts': `${workflowSource('a', 'return word;')}\nimport { word } from 'greet';` };
+  for (const word of ['first word', 'second word']) {
+    const folder = join(project, 'node_modules/greet');
+    rmSync(join(project, 'node_modules'), { recursive: true, force: true });
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
+    writeFileSync(join(folder, 'index.js'), `export const word = '${word}';`);
+    const built = await builder.build({ tenant: 'acme', files, packages: ['greet'], project });
+    expect(JSON.stringify(await decompress(valueIn(built).code))).toContain(word);
+  }
+});
+
+it('builds in a new process if the idle one has lost its temporary folder', async () => {
+  const own = new SourceBuilder();
+  onTestFinished(() => own.close());
+  using starts = vi.spyOn(realProcesses, 'start');
+  const files = { 'a.ts': workflowSource('a', 'return 1;') };
+  const build = () => own.build({ tenant: 'acme', files, packages: [], project });
+  const first = await build();
+  rmSync(starts.mock.lastCall[0].cwd, { recursive: true });
+  expect(await build()).toEqual({ ok: true, value: valueIn(first) });
+});
+
+it('names TMPDIR if that folder does not exist', async () => {
+  vi.stubEnv('TMPDIR', join(project, 'missing'));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const files = { 'a.ts': workflowSource('a', 'return 1;') };
+  const { error } = await new SourceBuilder().build({
+    tenant: 'acme',
+    files,
+    packages: [],
+    project,
+  });
+  expect(error).toMatchObject({
+    code: 'SANDBOX_UNAVAILABLE',
+    message: expect.stringContaining('TMPDIR'),
+  });
+});
+
 it.for([
   [false, 0],
   [true, 1],
 ] as const)(
   'with separatesTenants %s, the next tenant costs %i starts of a process',
-  async ([separatesTenants, expected], { onTestFinished }) => {
+  async ([separatesTenants, expected]) => {
     const own = new SourceBuilder({ separatesTenants });
     onTestFinished(() => own.close());
     const files = { 'a.ts': workflowSource('a', 'return 1;') };

@@ -1,7 +1,7 @@
 /** How long an actor's turn waits for a sandbox and for a limited host. */
 import { expect, it } from 'vitest';
 import { runTurn } from '../../../actors/durable/execute-turn.ts';
-import { hostWaitError, success } from '../../../contracts/index.ts';
+import { hostWaitError, skeinError, success } from '../../../contracts/index.ts';
 
 const host = 'api.test';
 const manifest = {
@@ -37,3 +37,29 @@ it.each([
     admitRequest: { patienceMs: limitMs },
   });
 });
+
+it.each([
+  ['only computes', {}, 'OVERLOADED'],
+  ['may have sent a request', { capabilities: manifest.capabilities }, 'ASK_TIMEOUT'],
+  ['may have taken that long itself', { resources: { cpuMs: 30_000 } }, 'ASK_TIMEOUT'],
+])(
+  'if the pool does not answer in time, a turn that %s ends accordingly',
+  async (_, more, code) => {
+    const asked = {};
+    const ask = async (actor, _type, { startByMs }, { timeoutMs }) => {
+      Object.assign(asked, { startByMs, timeoutMs });
+      return { kind: 'unknown', error: skeinError('ASK_TIMEOUT', { actor, timeoutMs }) };
+    };
+    const deps = {
+      system: { clock: { monotonicMs: () => 0, wallMs: () => 0 }, ask },
+      find: () =>
+        success({ manifest: { ...manifest, capabilities: {}, ...more }, contentHash: 'h' }),
+      terms: () => ({ grants: 'to-policy', ceilings: [] }),
+    };
+    const turn = { skill: 'pet', tenant: 'default', cause: { kind: 'reminder' } };
+    const ended = await runTurn(turn as never, { data: null, version: null }, deps as never);
+    expect(ended).toMatchObject({ error: { code } });
+    // The pool refuses a turn that is still queued, while the refusal can arrive in time.
+    expect(asked.timeoutMs - asked.startByMs).toBe(5_000);
+  },
+);

@@ -599,6 +599,25 @@ describe('the actors of one deployment', () => {
     },
   );
 
+  it('stay together on a slow machine that has no memory for another host', async () => {
+    const { call, status, finish } = startPool(turns, budgetOf(200));
+    const scenario = async () => {
+      for (let round = 0; round < 5; round++)
+        await Promise.all(KINDS.map((kind) => call('t', turnOf(kind, { cpuMs: 800 }))));
+      return status();
+    };
+    expect(await finish([scenario()])).toMatchObject([{ starts: 1, evictions: 0 }]);
+  });
+
+  it('stay together if only their first calls are slow', async () => {
+    const { call, status, finish } = open();
+    const scenario = async () => {
+      await Promise.all(KINDS.map((kind) => call('t', turnOf(kind, { cpuMs: 800 }))));
+      return (await status()).starts;
+    };
+    expect(await finish([scenario()])).toEqual([1]);
+  });
+
   it('get a host each when they keep one busy', async () => {
     const { call, status, finish } = open();
     const load = async (kind) => {

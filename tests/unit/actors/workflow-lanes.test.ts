@@ -107,8 +107,8 @@ it('only the run that exceeds the CPU limit fails, and the others stay in their 
   expect(new Set(laneOfInput.values())).toEqual(new Set(['0']));
 });
 
-it('the runs of a batch that fails as a whole are tried one by one', async () => {
-  const { open, occupy } = lanesWith((inputs) =>
+it('the runs of a batch that fails as a whole are tried one by one, and the culprit leaves their lane', async () => {
+  const { open, occupy, laneOfInput } = lanesWith((inputs) =>
     inputs.includes('crash')
       ? failure('SANDBOX_DIED', { skill: 's', exit: 'abort' })
       : asNamed(inputs),
@@ -119,7 +119,9 @@ it('the runs of a batch that fails as a whole are tried one by one', async () =>
     return Promise.all([good(0, 'good'), bad(0, 'crash')]);
   };
   expect(await round()).toEqual([success(null), success(null)]);
+  expect(await round()).toEqual([success(DONE), success(null)]);
   expect(await round()).toMatchObject([success(DONE), { error: { code: 'SANDBOX_DIED' } }]);
+  expect([laneOfInput.get('good'), laneOfInput.get('crash')]).toEqual(['alone', 'exclusive']);
 });
 
 it('a run leaves a lane whose other runs keep ending the host', async () => {

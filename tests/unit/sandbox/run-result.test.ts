@@ -49,6 +49,11 @@ describe('the result of a run', () => {
     expect(classifyExit({ exitCode: 1, signal: null }, '')).toMatchObject({ exitCode: 1 });
   });
 
+  test('is a lack of memory if V8 cannot represent the size of an array', () => {
+    const stderr = '#\n# Fatal JavaScript invalid size error 134217737 (see crbug.com/1201626)\n#';
+    expect(classifyExit({ exitCode: null, signal: 'SIGTRAP' }, stderr)).toEqual({ kind: 'heap' });
+  });
+
   test('includes the escaped stderr of a host that died', () => {
     expect(classifyExit({ exitCode: null, signal: 'SIGSEGV' }, 'a\u001b[2J\nsecond line')).toEqual({
       kind: 'native-abort',
