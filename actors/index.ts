@@ -135,8 +135,8 @@ export type {
   OfCall,
   TransientEvent,
 } from './run-protocol.ts';
-export { reservedBytesFor } from './scheduler/call-queues.ts';
 export type { Capacity } from './scheduler/model.ts';
+export { reservedBytesFor } from './scheduler/residency.ts';
 export { PARALLEL_HOSTS_PER_THREAD } from './scheduler/scale-out.ts';
 export { hasSideEffects, isOnce, outsideCapabilitiesOf } from './side-effects.ts';
 export { httpClientOf } from './skill/execute-call.ts';

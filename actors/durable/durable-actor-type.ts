@@ -42,6 +42,7 @@ import type {
   QueuedTurn,
   StoredActorState,
 } from './turn-request.ts';
+import { UnheardFailures } from './unheard-failures.ts';
 
 /** The envelope of every message to such an actor. The skill's own message type is inside. */
 export interface DurableActorMessage {
@@ -132,6 +133,7 @@ export function durableActorType(
   isPlainKind: IsPlainKind,
   isSharedKind?: IsSharedKind,
 ): DurableActorType {
+  const unheard = new UnheardFailures();
   const turn = async (
     state: StoredActorState,
     cause: TurnCause,
@@ -170,8 +172,7 @@ export function durableActorType(
       ctx,
     );
     // A turn that was refused or cut off is sent again, and counts then.
-    if (ended.ok || !(ended.error.retryable || REFUSALS.has(ended.error.code)))
-      ctx.meter?.(tenant, { actorCalls: 1 });
+    if (ended.ok || isFinal(ended)) ctx.meter?.(tenant, { actorCalls: 1 });
     const fail = (failed: Failure): Failure => {
       ctx.describe?.({ error: failed.error });
       return failed;
@@ -221,9 +222,14 @@ export function durableActorType(
         const keyed = keyedMessage(key, type, payload);
         // A turn that failed has no receipt and runs again, so its side effects keep their keys.
         const task = `${ctx.address}#${keyed.receipt.join('')}`;
-        const repeated = replyToRepeat(keyed, state, ctx);
-        if (repeated) describeTurn(kind, cause, ctx);
-        return repeated ?? turn(state, cause, task, ctx, message, keyed);
+        const repeated = replyToRepeat(keyed, state, ctx) ?? unheard.take(task, ctx);
+        if (repeated) {
+          describeTurn(kind, cause, ctx);
+          return repeated;
+        }
+        const ended = await turn(state, cause, task, ctx, message, keyed);
+        if (!ended.ok && isFinal(ended)) unheard.add(task, ended, ctx);
+        return ended;
       },
     },
     otherReminder: async (state: StoredActorState, fired: FiredReminder, ctx: VirtualContext) => {
@@ -244,6 +250,8 @@ export function durableActorType(
     },
   });
 }
+
+const isFinal = ({ error }: Failure): boolean => !error.retryable && !REFUSALS.has(error.code);
 
 /** Names the actor and the method in the turn's report as its code knows them, and returns the actor's names. */
 function describeTurn(

@@ -64,6 +64,7 @@ function recordSpan(call: Invocation, { result, usage }: Execution, facts: SpanF
     'skein.tenant': call.tenant,
     'skein.attempt': call.attempt,
     'skein.node': node,
+    'skein.detail': `forwarded to ${node}`,
     'skein.cpu_ms': usage.cpuMs,
     ...(!result.ok && { 'skein.error': result.error.code }),
     ...turnAttributes(call, trace),

@@ -10,9 +10,9 @@ import {
   success,
   withDetails,
 } from '../../contracts/index.ts';
-import type { RefOf } from '../../kernel/index.ts';
+import type { ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { effectsActor } from '../effects/effects-actor.ts';
-import type { TurnDependencies } from './pool-call.ts';
+import type { SkillPoolArgs } from '../skill/pool-state.ts';
 import type { DurableActorTurn } from './turn-request.ts';
 
 /**
@@ -33,12 +33,17 @@ export function notProcessed(reason: string): Result<never> {
   return withDetails({ ...error, message }, { mayHaveHappened: false });
 }
 
+interface WaitDependencies {
+  readonly system: ActorSystem;
+  readonly services?: Pick<SkillPoolArgs, 'effects'> | undefined;
+}
+
 /** Reserves the permit for a request at which a turn has stopped. Fails with OVERLOADED if that takes too long. */
 export async function awaitHost(
   { host, call, request }: HostWait,
   { tenant }: Pick<DurableActorTurn, 'tenant'>,
   untilMs: number,
-  { system, services }: TurnDependencies,
+  { system, services }: WaitDependencies,
 ): Promise<Result<void>> {
   const patienceMs = Math.max(0, Math.floor(untilMs - system.clock.monotonicMs()));
   const answer = await system.ask(

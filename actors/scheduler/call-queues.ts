@@ -5,11 +5,9 @@ import type { SandboxSettings } from '../../sandbox/index.ts';
 import type { Invocation } from '../execution.ts';
 import type { Queue, QueuedCall, Slot, Tenant, Workload } from './model.ts';
 import { RecentUsage } from './recent-usage.ts';
+import { reservedBytesFor } from './residency.ts';
 import { sharingKeyOf } from './shared-hosts.ts';
 
-const MIB = 1024 * 1024;
-/** What a busy host needs beside the memory of its call: the process, compiled code and garbage. */
-export const HOST_OVERHEAD_MIB = 64;
 const CPU_HALF_LIFE_MS = 2_000;
 const STARTS_HALF_LIFE_MS = 5_000;
 const USES_HALF_LIFE_MS = 60_000;
@@ -30,10 +28,6 @@ export function programOf({ skill, tenant }: Pick<Invocation, 'skill' | 'tenant'
 /** Identifies the workload of a call. */
 export const keyOf = (call: Pick<Invocation, 'skill' | 'tenant' | 'lane'>): string =>
   call.lane === undefined ? programOf(call) : `${programOf(call)}, lane ${call.lane}`;
-
-/** Returns the memory that the budget reserves for a host whose call has this limit. */
-export const reservedBytesFor = (memoryMiB: number): number =>
-  (HOST_OVERHEAD_MIB + memoryMiB) * MIB;
 
 export class CallQueues {
   /** The queues that have calls. */

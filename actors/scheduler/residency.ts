@@ -3,10 +3,12 @@
  * counts with all that the call may allocate, so code within its limits cannot exceed the budget.
  */
 import type { ThreadName } from '../../contracts/index.ts';
-import { HOST_OVERHEAD_MIB } from './call-queues.ts';
 import { isInLongCall } from './cpu-permits.ts';
 import { hasHost, hasSibling, type Situation, type Slot, type Workload } from './model.ts';
 
+const MIB = 1024 * 1024;
+/** What a busy host needs beside the memory of its call: the process, compiled code and garbage. */
+const HOST_OVERHEAD_MIB = 64;
 /** A host that was used within this time is likely to be needed again. */
 const IN_USE_MS = 2_000;
 /** An active host is not evicted sooner than this, or starts would take the CPU from the calls. */
@@ -46,6 +48,10 @@ export type Verdict =
   /** The request waits for long calls, so later ones go ahead. */
   | { readonly kind: 'skip' };
 
+/** Returns the memory that the budget reserves for a host whose call has this limit. */
+export const reservedBytesFor = (memoryMiB: number): number =>
+  (HOST_OVERHEAD_MIB + memoryMiB) * MIB;
+
 /** Returns the slot's part of the memory budget. */
 export function chargedBytes(slot: Slot): number {
   if (!hasHost(slot)) return 0;
@@ -55,7 +61,7 @@ export function chargedBytes(slot: Slot): number {
 /** Returns the memory that a host is promised for a call. A shared host also holds what its other compartments have. */
 export function reservedBytesIn({ sharing, bytes }: Slot, { reservedBytes }: Workload): number {
   const hasOthers = sharing !== undefined && sharing.residents.size > 1;
-  return reservedBytes + (hasOthers ? Math.max(0, bytes - HOST_OVERHEAD_MIB * 1024 * 1024) : 0);
+  return reservedBytes + (hasOthers ? Math.max(0, bytes - HOST_OVERHEAD_MIB * MIB) : 0);
 }
 
 /** Whether a host has been idle for so long that it stops without any pressure. */

@@ -10,6 +10,8 @@ import { definitionSites } from './source-definitions.ts';
 import { importedPackages } from './source-imports.ts';
 
 const FOLDER = resolve('upload');
+/** This reason of the bundler names the node's folders, and has advice that a customer cannot follow. */
+const OUTSIDE = /\/[^"']*? is outside the project [^"]*/g;
 
 function withParent(path: string): string {
   makeFolder(dirname(path));
@@ -46,5 +48,13 @@ serveJobs<SourceJob>(async (job) => {
   // The steps of a build share one esbuild process.
   const built = await withEsbuild(() => resultOf(() => build(job)));
   for (const name of [FOLDER, 'node_modules']) await rm(name, { recursive: true, force: true });
-  return JSON.stringify(built).replaceAll(`${FOLDER}/`, '').replaceAll(FOLDER, 'the upload');
+  const answer = JSON.stringify(built)
+    .replaceAll(`${FOLDER}/`, '')
+    .replaceAll(FOLDER, 'the upload');
+  return built.ok
+    ? answer
+    : answer.replaceAll(
+        OUTSIDE,
+        'it is neither in the upload nor in a package that the platform offers',
+      );
 });

@@ -64,6 +64,20 @@ it('builds in a new process if the idle one has lost its temporary folder', asyn
   expect(await build()).toEqual({ ok: true, value: valueIn(first) });
 });
 
+it('does not name the folders of the node if a package imports a file outside itself', async () => {
+  addPackage(
+    'packages/leaky',
+    "export * from '../../node_modules/loose.js';",
+    {},
+    'node_modules/leaky',
+  );
+  writeFileSync(join(project, 'node_modules/loose.js'), 'export const word = 1;');
+  const files = { 'a.ts': `${workflowSource('a', 'return word;')}\nimport { word } from 'leaky';` };
+  const { error } = await builder.build({ tenant: 'acme', files, packages: ['leaky'], project });
+  expect(error.message).toContain('neither in the upload nor in a package');
+  expect(JSON.stringify(error)).not.toContain(tmpdir());
+});
+
 it('names TMPDIR if that folder does not exist', async () => {
   vi.stubEnv('TMPDIR', join(project, 'missing'));
   onTestFinished(() => void vi.unstubAllEnvs());

@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { durableActorType, type TurnRunner } from '../../../actors/durable/durable-actor-type.ts';
 import { defineVirtualActor } from '../../../cluster/index.ts';
 import { keyedMessage } from '../../../cluster/virtual-actors/message-receipts.ts';
-import { failure, type Json, LIMITS, success, valueIn } from '../../../contracts/index.ts';
+import { failure, type Json, LIMITS, sleep, success, valueIn } from '../../../contracts/index.ts';
 import { answer, PATIENT, times, world } from '../../support/virtual-world.ts';
 
 const HOUR_MS = 3_600_000;
@@ -71,6 +71,24 @@ it('remembers a generated key for 15 minutes, and not among the 256', async () =
   expect(await ask(generated[0])).toBe(2);
   await skip(60_000);
   expect([await ask(generated[299]), await ask('own')]).toEqual([302, 1]);
+});
+
+it('gives the failure of a slow turn to the repeat of a caller that has timed out, and then runs it again', async () => {
+  const { actors, run, time } = await world({ partitions: 1 });
+  let turns = 0;
+  const decline: TurnRunner = async () => {
+    await sleep(time.timers, 6_000);
+    return failure('ARGUMENT_INVALID', { argument: `card ${++turns}`, found: '', expected: '' });
+  };
+  const till = durableActorType('till', decline, { pipelined: true }, () => false);
+  valueIn(await run(actors.register(till)));
+  const pay = async (timeoutMs: number) => {
+    const message = { type: 'pay', payload: null, idempotencyKey: 'order' };
+    const asked = await run(actors.get(till, 't/k').ask('message', message, { timeoutMs }));
+    return asked.kind === 'answered' ? asked.value.error.details.argument : asked.error.code;
+  };
+  const outcomes = [await pay(4_000), await pay(8_000), await pay(8_000), await pay(8_000)];
+  expect(outcomes).toEqual(['ASK_TIMEOUT', 'card 1', 'card 2', 'card 3']);
 });
 
 it('remembers the key of a reply that is too large to store', async () => {
