@@ -42,7 +42,7 @@ export async function serveEmbedded(
     await control.value.close();
     return gateway;
   }
-  if (!gateway.value.hasKeys && !http.ownKey)
+  if (!gateway.value.hasKeys && !http.ownKey && http.loginFile === undefined)
     log.warn(`the HTTP API has no keys yet; create one: skein keys create NAME --data ${dataDir}`);
   return success({
     httpUrl: gateway.value.url,
@@ -65,6 +65,9 @@ const listenOptions = (dataDir: string, http: HttpSettings) => ({
   names: http.names,
   tls: http.tls,
   behindProxy: http.behindProxy,
+  trustedProxies: http.trustedProxies,
+  loginFile: http.loginFile,
+  auditReads: http.auditReads,
 });
 
 /** Opens and closes the endpoints, to learn whether their settings work. Fails as `serveEmbedded` does. */

@@ -21,6 +21,7 @@ export { RemoteApi } from './control/remote-api.ts';
 export { startControlServer, startGroupServer, startSingleRunServer } from './control/server.ts';
 export { tryControlSocket } from './control/socket.ts';
 export { serveEmbedded, serveReplicasOf, tryEndpoints } from './embedded.ts';
+export { type AccessSettings, checkAccessSettings } from './http/access-settings.ts';
 export type {
   ExperimentCheckView,
   ExperimentSummaryView,

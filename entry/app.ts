@@ -13,7 +13,7 @@ export type {
   TenantRuns,
 } from '../api/app/run-search.ts';
 export type { TenantSecrets } from '../api/app/secrets.ts';
-export type { TenantAdmin, TenantSettings } from '../api/app/tenant-admin.ts';
+export type { ConsoleLinkOptions, TenantAdmin, TenantSettings } from '../api/app/tenant-admin.ts';
 export type { TenantApi } from '../api/app/tenant-api.ts';
 export type { TenantCode } from '../api/app/tenant-code.ts';
 export type { AppError } from '../api/app/tools/app-error.ts';

@@ -1,6 +1,19 @@
 /** A node: its options, supervision tree, startup, shutdown, status and feature host. */
 
 export type { Confirmation, HaltRequest } from '../sandbox/index.ts';
+export {
+  type CredentialReport,
+  CredentialReportSchema,
+  KeyNamesSchema,
+  type RefusalReason,
+} from './access/credential-records.ts';
+export {
+  isSessionId,
+  type LoginSession,
+  type SessionGrant,
+  SessionGrantSchema,
+  TokenHashSchema,
+} from './access/sessions.ts';
 export type { JoinedCluster } from './cluster/join-cluster.ts';
 export { joinOrCreateCluster, memberEntryOf, readStoredCluster } from './cluster/join-cluster.ts';
 export { NodeCluster } from './cluster/node-cluster.ts';
@@ -32,6 +45,13 @@ export {
   ServesSchema,
 } from './config-files/api-keys-file.ts';
 export { readEffects } from './config-files/effects-file.ts';
+export {
+  type LoginRule,
+  type LoginSettings,
+  PERSON_NAME_MAX,
+  readLoginFile,
+  SESSION_MS,
+} from './config-files/login-file.ts';
 export { readCeiling } from './config-files/resource-limits-file.ts';
 export { refuseInactive, TENANT_STATES } from './config-files/tenant-state.ts';
 export {

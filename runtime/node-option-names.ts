@@ -62,6 +62,9 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     host: true,
     names: true,
     behindProxy: true,
+    trustedProxies: true,
+    loginFile: true,
+    auditReads: true,
     ownKey: true,
     tls: knownOptions<NonNullable<Nested<'http'>['tls']>>({
       cert: true,

@@ -159,6 +159,12 @@ export interface HttpSettings {
   readonly host?: string;
   /** Allows plain HTTP on any address, because a proxy terminates TLS. Default false. */
   readonly behindProxy?: boolean;
+  /** The addresses or ranges of the proxies whose `X-Forwarded-For` is believed. Default: the peer, with `behindProxy`. */
+  readonly trustedProxies?: readonly string[];
+  /** A YAML file that names the OpenID Connect provider with which people log in, and their roles. */
+  readonly loginFile?: string;
+  /** Checks reads against the policy and records them in the audit log, like changes. Default false. */
+  readonly auditReads?: boolean;
   /** Host names to accept in addition to `host` and the loopback names. */
   readonly names?: readonly string[];
   /** @internal The key with which `skein/app` acts as the admin of its own node. It is never stored. */

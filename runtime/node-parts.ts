@@ -44,6 +44,7 @@ import {
 } from '../runs/index.ts';
 import { Contents } from '../store/index.ts';
 import { OWN_OPERATOR } from '../transport/index.ts';
+import { Sessions } from './access/sessions.ts';
 import { openAffinity } from './cluster/node-affinity.ts';
 import { NodeCluster } from './cluster/node-cluster.ts';
 import { openNodeNames } from './cluster/node-names.ts';
@@ -110,6 +111,7 @@ export class NodeParts {
   readonly config: NodeConfig;
   readonly cipher: SecretCipher;
   readonly tenants: NodeTenants;
+  readonly sessions: Sessions;
   readonly services: NodeServices;
   readonly health: NodeHealth;
   readonly work: NodeWork;
@@ -181,7 +183,9 @@ export class NodeParts {
     });
     this.cipher = openSecretCipher(dataDir, opened.secret.seed, opened.cluster, system.random);
     this.config = this.#openConfig();
+    this.sessions = new Sessions(opened.values, ports.clock, auditTo(journal, system.log));
     this.tenants = new NodeTenants({
+      sessions: this.sessions,
       values: opened.values,
       ports,
       log: system.log,

@@ -23,6 +23,7 @@ import {
 import { loadPackageIn } from '../skills/index.ts';
 import { isDataLost } from '../store/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
+import { CredentialRecords } from './access/credential-records.ts';
 import { bindFollowers, executeForCaller } from './caller-context.ts';
 import { graceMsIn } from './close-options.ts';
 import { CloseGuard } from './closed-node.ts';
@@ -84,6 +85,8 @@ export class RunningNode implements SkeinNode {
   readonly storage: SkeinNode['storage'];
   readonly tenants: SkeinNode['tenants'];
   readonly gateway: GatewaySupport;
+  readonly sessions: SkeinNode['sessions'];
+  readonly credentials: CredentialRecords;
   readonly config: SkeinNode['config'];
   readonly members: ClusterNodes;
   readonly work: ClusterWork;
@@ -164,6 +167,8 @@ export class RunningNode implements SkeinNode {
     this.jobs = parts.jobs;
     this.storage = parts.storage;
     this.tenants = parts.tenants;
+    this.sessions = parts.sessions;
+    this.credentials = new CredentialRecords(opened.values, this.system.log);
     const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
     this.gateway = new GatewaySupport(tokenKey, () => this.actors, this.system, {
       readStream,

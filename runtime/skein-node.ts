@@ -45,6 +45,8 @@ import type {
   ThreadGroup,
   TreeReport,
 } from '../supervisor/index.ts';
+import type { CredentialRecords } from './access/credential-records.ts';
+import type { Sessions } from './access/sessions.ts';
 import type { ClusterStatus } from './cluster/open-cluster.ts';
 import type { ConfigControl } from './cluster-config/config-control.ts';
 import type { NodeDeployments } from './deployments/node-deployments.ts';
@@ -173,6 +175,10 @@ export interface SkeinNode {
   readonly tenants: NodeTenants;
   /** @internal Serves the tokens and subscriptions of HTTP gateways. */
   readonly gateway: GatewaySupport;
+  /** @internal The sessions of people who have logged in. */
+  readonly sessions: Sessions;
+  /** @internal What gateways report about credentials. */
+  readonly credentials: CredentialRecords;
   /** @internal The routes that the optional features add to the control socket. */
   readonly featureRoutes: () => Promise<readonly NodeRoute<SkeinNode>[]>;
   /** Describes the damaged files that `recoverJournal` quarantined at startup. */

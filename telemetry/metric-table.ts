@@ -287,6 +287,13 @@ export const METRICS = {
     'Subscribers that were disconnected for reading too slowly, or refused at the limit.',
     'reason',
   ),
+  skein_http_credentials_refused_total: total(
+    'Requests whose API key, session, token or login was refused, or that had no credential.',
+    'reason',
+  ),
+  skein_http_address_limited_total: total(
+    'Requests without a valid credential that were delayed or rejected, because their address had sent too many.',
+  ),
 
   skein_halt_orders: gauge('Halt orders that are active on the node.'),
   skein_members: clusterGauge(

@@ -16,8 +16,10 @@ jobs:
             test "v$(node -p "require('./$folder/package.json').version")" = "$GITHUB_REF_NAME"
           done
       - run: .ci/run
+  advisories:
+    uses: ./.github/workflows/advisories.yml
   publish:
-    needs: gate
+    needs: [gate, advisories]
     runs-on: ubuntu-latest
     timeout-minutes: 20
     environment: npm

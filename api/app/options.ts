@@ -140,5 +140,5 @@ function checkRemote(options: RemoteOptions): void {
 export const urlsIn = (url: RemoteOptions['url']): readonly string[] =>
   typeof url === 'string' ? url.split(',').map((each) => each.trim()) : [url].flat();
 
-const isBaseUrl = (url: unknown): boolean =>
+export const isBaseUrl = (url: unknown): boolean =>
   typeof url === 'string' && /^https?:\/\/[^\s@?#,]+$/i.test(url) && URL.canParse(url);

@@ -1,9 +1,10 @@
 /** Creates, limits and suspends tenants. */
 import type { ErasureReport } from '../../contracts/tenants/erasure.ts';
+import { invalidArgument } from '../client/http-error.ts';
 import { queryOf } from '../client/request-parts.ts';
 import type { TenantView } from '../http/tenants.ts';
 import { type EraseOptions, erase } from './erasures.ts';
-import { checkFields, checkText } from './options.ts';
+import { checkFields, checkText, isBaseUrl, shown } from './options.ts';
 import type { Requests } from './requests.ts';
 
 /** The limits of a tenant, and what its code is offered. A field that is left out has the value of `tenants.yaml`. */
@@ -28,12 +29,33 @@ export interface TenantAdmin {
   ): Promise<{ readonly id: string; readonly key: string }>;
   /** Revokes a key by its ID, and returns whether the tenant had it. */
   revokeKey(id: string): Promise<boolean>;
+  /** Creates a link that logs the named person into the console of this tenant, once. */
+  consoleLink(
+    name: string,
+    options?: ConsoleLinkOptions,
+  ): Promise<{ readonly url: string; readonly expires: string }>;
+}
+
+/** The options of `consoleLink`. */
+export interface ConsoleLinkOptions {
+  /** Default: `reader`. */
+  readonly role?: 'reader' | 'runner';
+  /** How long the link is valid. Default: 5 minutes. */
+  readonly forMs?: number;
+  /** How long its session lasts. Default: 1 hour. */
+  readonly sessionMs?: number;
+  /** The address at which the person reaches the console. Default: the URL that the application uses. */
+  readonly url?: string;
 }
 
 const path = '/v1/tenant';
 const PAGE = 1_000;
 
-export const tenantAdmin = (requests: Pick<Requests, 'send'>, tenant: string): TenantAdmin => ({
+export const tenantAdmin = (
+  requests: Pick<Requests, 'send'>,
+  tenant: string,
+  urlOf: () => string,
+): TenantAdmin => ({
   delete: (options) => erase(requests, `${path}/delete`, { name: tenant }, options),
   configure: (settings = {}) => requests.send({ path, body: { settings } }),
   status: () => requests.send({ path }),
@@ -47,6 +69,15 @@ export const tenantAdmin = (requests: Pick<Requests, 'send'>, tenant: string): T
     checkText('id', id);
     const revocation = { path: `${path}/keys/${encodeURIComponent(id)}/revoke`, body: {} };
     return (await requests.send<{ wasFound: boolean }>(revocation)).wasFound;
+  },
+  consoleLink: async (name, options = {}) => {
+    checkFields('consoleLink', options, ['role', 'forMs', 'sessionMs', 'url']);
+    const { url = urlOf(), ...terms } = options;
+    if (!isBaseUrl(url))
+      throw invalidArgument('url', shown(url), 'a URL such as https://skein.example.com');
+    const request = { path: `${path}/links`, body: { name, ...terms } };
+    const { link, expires } = await requests.send<Record<'link' | 'expires', string>>(request);
+    return { url: `${url.replace(/\/$/, '')}/#link=${link}`, expires };
   },
 });
 

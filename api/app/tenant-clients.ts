@@ -69,7 +69,7 @@ export class TenantClients {
       name,
       ...client,
       runs: confinedTo(name, client.runs),
-      ...tenantAdmin(requests, name),
+      ...tenantAdmin(requests, name, () => connection.url),
     };
     return opened.handle;
   }

@@ -20,6 +20,7 @@ import { REMOTE_CONTROL_PATH } from './protocol.ts';
 export interface RemoteApiOptions {
   /** The base URL, without a trailing slash. */
   readonly url: string;
+  /** Empty for a route that needs no credential. */
   readonly key: string;
   /** PEM texts: the trusted authorities, and the client's certificate and private key. */
   readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string };
@@ -86,7 +87,7 @@ export class RemoteApi {
   /** Returns the headers and TLS options with which another client authenticates like this one. */
   credentials(): RemoteApiOptions['tls'] & { readonly headers: Record<string, string> } {
     const { key, tls } = this.#options;
-    return { ...tls, headers: { authorization: `Bearer ${key}` } };
+    return { ...tls, headers: key === '' ? {} : { authorization: `Bearer ${key}` } };
   }
 
   /** Returns the error that a response with a failure status reports. */

@@ -16,6 +16,7 @@ import {
   queryGroup,
   traceOfGroup,
 } from './group-queries.ts';
+import { ACCESS_ROUTES } from './routes/access.ts';
 import { ACTOR_ROUTES } from './routes/actors.ts';
 import { featureRoute } from './routes/features.ts';
 import { JOB_ROUTES } from './routes/jobs.ts';
@@ -34,6 +35,7 @@ const ROUTES = [
   ...RUN_ROUTES,
   ...SKILL_ROUTES,
   ...TENANT_ROUTES,
+  ...ACCESS_ROUTES,
 ].map((route) => ({ route, segments: route.path.split('/') }));
 
 /** Returns the core's route for a request, or undefined. */

@@ -20,6 +20,7 @@ import { ACTOR_CALLS_PATH, isUnknownRoute } from '../control/protocol.ts';
 import { type ActorTokens, isActorToken } from './actor-tokens.ts';
 import type { ApiKeys, Caller } from './api-keys.ts';
 import { LOOPBACK } from './listen-address.ts';
+import { isSessionToken } from './login/session-cache.ts';
 
 /** The server settings that authentication depends on. */
 export interface AuthSettings {
@@ -32,6 +33,12 @@ export interface AuthSettings {
   readonly tls?: { readonly cert: string } | undefined;
   readonly behindProxy?: boolean;
 }
+
+/** Learns the result of authenticating a request, and returns the one that counts, possibly after a delay. */
+export type WatchCredential = (
+  request: Pick<IncomingMessage, 'headers'> & Partial<Pick<IncomingMessage, 'socket'>>,
+  caller: Result<Caller>,
+) => Result<Caller> | Promise<Result<Caller>>;
 
 const nameIn = (url: string): string | undefined =>
   URL.parse(url)?.hostname.replace(/^\[|\]$/g, '');
@@ -66,7 +73,7 @@ function isInCertificate(tls: AuthSettings['tls'], name: string): boolean {
 }
 
 /** Returns the bearer token of a request, or the credential that a WebSocket offers as a subprotocol. */
-function bearerOf(headers: IncomingMessage['headers']): string | undefined {
+export function bearerOf(headers: IncomingMessage['headers']): string | undefined {
   const [, bearer] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
   if (bearer !== undefined) return bearer;
   const offers = headers['sec-websocket-protocol']?.split(/\s*,\s*/);
@@ -132,10 +139,11 @@ export function holderOfKey(
   const key = bearerOf(headers);
   const caller = key === undefined ? undefined : keys.callerOf(key);
   if (caller) return success(caller);
-  const reason =
-    key === undefined
-      ? 'the Authorization header has no bearer token'
-      : 'the key is unknown, expired or revoked';
+  if (key === undefined)
+    return failure('API_KEY_REFUSED', { reason: 'the Authorization header has no bearer token' });
+  const reason = isSessionToken(key)
+    ? 'the session has expired or was revoked; log in again'
+    : 'the key is unknown, expired or revoked';
   return failure('API_KEY_REFUSED', { reason });
 }
 

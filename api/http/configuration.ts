@@ -4,6 +4,7 @@ import { closed, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type ConfigView, type NodeReach, ServesSchema } from '../../runtime/index.ts';
 import { type ApiKey, ApiKeys, keyItemName, ROLES } from './api-keys.ts';
+import { lastUsesOf } from './key-uses.ts';
 import { INPUT_BYTES, type Operation, operation, type Session } from './operation.ts';
 import { nameOf } from './tenant-runs.ts';
 
@@ -39,20 +40,18 @@ export const KeySchema = Type.Object(
     serves: Type.Optional(ServesSchema),
     created: time,
     expires: Type.Union([time, Type.Null()]),
+    lastUsed: Type.Optional(
+      Type.Union([time, Type.Null()], {
+        description:
+          'Accurate to 10 minutes. Null if no use is recorded, and missing if the store is unavailable.',
+      }),
+    ),
   },
   closed,
 );
 
 const timeOf = (atMs: number): string => new Date(atMs).toISOString();
-export const keyViewOf = ({
-  id,
-  name,
-  tenant,
-  role,
-  serves,
-  createdAtMs,
-  expiresAtMs,
-}: ApiKey) => ({
+const keyViewOf = ({ id, name, tenant, role, serves, createdAtMs, expiresAtMs }: ApiKey) => ({
   id,
   name,
   tenant,
@@ -61,6 +60,19 @@ export const keyViewOf = ({
   created: timeOf(createdAtMs),
   expires: expiresAtMs === null ? null : timeOf(expiresAtMs),
 });
+
+/** Returns keys as the API shows them. A key must stay revocable without a node, so its last use may be missing. */
+export async function keyViewsOf(
+  node: Session['node'],
+  keys: readonly ApiKey[],
+): Promise<readonly object[]> {
+  const uses = await lastUsesOf(node, keys);
+  return keys.map((key, at) => {
+    const atMs = uses[at];
+    return { ...keyViewOf(key), lastUsed: typeof atMs === 'number' ? timeOf(atMs) : atMs };
+  });
+}
+
 const keysOf = ({ dataDir }: Session): ApiKeys => new ApiKeys(dataDir, realPorts);
 
 /** The data directory already has the change, so a failure to pass it on is part of the answer. */
@@ -140,7 +152,7 @@ export const ADMIN_OPERATIONS: readonly Operation[] = [
     answer: Type.Object({ keys: Type.Array(KeySchema) }, closed),
     handle: async (request) => {
       const keys = keysOf(request).list();
-      return keys.ok ? success({ keys: keys.value.map(keyViewOf) }) : keys;
+      return keys.ok ? success({ keys: await keyViewsOf(request.node, keys.value) }) : keys;
     },
   }),
   operation('createKey', {

@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream';
 import type { Result, SkeinError } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { Caller, Role } from './api-keys.ts';
+import type { AddressOf } from './client-address.ts';
 import type { DescribedRoute } from './openapi/parts.ts';
 import type { Operation, Session } from './operation.ts';
 import type { Quotas } from './quotas.ts';
@@ -35,6 +36,8 @@ export interface HttpContext {
   readonly version: string;
   /** Clients use HTTPS even if a request arrives as plain HTTP. */
   readonly behindProxy?: boolean;
+  /** Returns the IP address of a request's client. */
+  readonly addressOf: AddressOf;
   readonly onTrouble: (error: SkeinError) => void;
 }
 

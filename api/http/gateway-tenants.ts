@@ -13,12 +13,14 @@ import {
 import { refuseInactive } from '../../runtime/index.ts';
 import { TENANT_HEADER } from '../client/protocol.ts';
 import { type ApiKeys, type Caller, hasRole } from './api-keys.ts';
+import { isSessionToken, type SessionCache } from './login/session-cache.ts';
 import type { Quotas } from './quotas.ts';
 import type { TenantCache } from './tenant-cache.ts';
 import { holderOfTenantKey, tenantInKey } from './tenant-keys.ts';
 
 export interface GatewayTenantsParts {
   readonly records: TenantCache;
+  readonly sessions: SessionCache;
   readonly keys: Pick<ApiKeys, 'callerOf'> & Partial<Pick<ApiKeys, 'list'>>;
   readonly quotas: Pick<Quotas, 'configuredTenants'>;
   readonly clock: Ports['clock'];
@@ -26,26 +28,29 @@ export interface GatewayTenantsParts {
 
 export class GatewayTenants {
   readonly records: TenantCache;
+  readonly sessions: SessionCache;
   readonly #parts: GatewayTenantsParts;
 
   constructor(parts: GatewayTenantsParts) {
     this.records = parts.records;
+    this.sessions = parts.sessions;
     this.#parts = parts;
   }
 
   /** Prepares `callerOf`. Fails if only the node can tell whether the key is valid, and it is unavailable. */
   async loadKey(key = ''): Promise<Result<unknown> | undefined> {
     const tenant = tenantInKey(key);
-    if (tenant === undefined) return undefined;
+    if (tenant === undefined) return isSessionToken(key) ? this.sessions.load(key) : undefined;
     await this.records.refreshIfOld(tenant);
     // The key may have been created through another gateway just now.
     return this.callerOf(key) ? undefined : this.records.refresh(tenant);
   }
 
-  /** Knows the keys of the cluster's configuration, and those of tenants. */
+  /** Knows the keys of the cluster's configuration, those of tenants, and the tokens of sessions. */
   callerOf(key: string): Caller | undefined {
     const tenant = tenantInKey(key);
-    if (tenant === undefined) return this.#parts.keys.callerOf(key);
+    if (tenant === undefined)
+      return (isSessionToken(key) ? this.sessions : this.#parts.keys).callerOf(key);
     // An open connection checks its key repeatedly, and so learns of a revocation.
     void this.records.refreshIfOld(tenant);
     return holderOfTenantKey(key, this.records.of(tenant), this.#parts.clock.wallMs());

@@ -10,7 +10,9 @@ export type {
   SocketExchange,
 } from './extension.ts';
 export { startGateway } from './gateway.ts';
+export { lastUsesOf } from './key-uses.ts';
 export { KeyedSockets } from './keyed-sockets.ts';
+export { type SessionView, sessionViewOf } from './login/session-operations.ts';
 export {
   type DescribedRoute,
   jsonContent,

@@ -45,6 +45,7 @@ import type { HttpExtension } from './extension.ts';
 import { FAILED_TURNS } from './failed-turns.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
 import { JOB_OPERATIONS } from './jobs.ts';
+import { SESSION_OPERATIONS } from './login/session-operations.ts';
 import { NODE_OPERATIONS } from './nodes.ts';
 import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './operation.ts';
 import { POLICY_OPERATIONS } from './policy.ts';
@@ -478,12 +479,13 @@ const OPERATIONS: readonly Operation[] = [
     path: '/v1/caller',
     role: 'reader',
     status: 200,
-    summary: "Returns the name, tenant and role of the caller's API key.",
+    summary: "Returns the name, tenant and role of the caller's API key or session.",
     answer: Type.Object({ name: text, tenant: text, role: text }, closed),
     handle: async ({ caller: { name, tenant, role } }) => success({ name, tenant, role }),
   }),
   ...SKILL_OPERATIONS,
   ...TENANT_OPERATIONS,
+  ...SESSION_OPERATIONS,
   ...ERASURE_OPERATIONS,
   ...JOB_OPERATIONS,
   ...DEPLOYMENT_OPERATIONS,

@@ -31,6 +31,7 @@ import {
   hasActorToken,
   identify,
   permit,
+  type WatchCredential,
 } from './auth.ts';
 import { CALLBACK_ROUTES, CallbackRoutes, isCallbackRequest } from './callbacks.ts';
 import { CLIENT_MODULE_PATH, sendClientModule } from './client-module.ts';
@@ -46,6 +47,7 @@ import type { GatewayTenants } from './gateway-tenants.ts';
 import { healthOf } from './health.ts';
 import { type ApiRequest, EventData, type Operation, type Session } from './operation.ts';
 import { operationsWith } from './operations.ts';
+import type { ReadAudit } from './read-audit.ts';
 import { RequestLimits } from './request-limits.ts';
 import { actorAttributes, callerTraceOf, type RequestTracing } from './request-tracing.ts';
 import {
@@ -101,6 +103,9 @@ const NORMAL_TARGET = /^(?:\/[\w-]+)+$/;
 interface RouterOptions {
   readonly context: HttpContext;
   readonly auth: AuthSettings;
+  readonly watch: WatchCredential;
+  /** Set if reads are audited. */
+  readonly reads?: ReadAudit | undefined;
   readonly tenants: GatewayTenants;
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly subscriptions: Subscriptions;
@@ -128,6 +133,7 @@ const isSubscription = (request: IncomingMessage): boolean =>
 
 export function createRouter(options: RouterOptions): Router {
   const { context, auth, tenants, ports, subscriptions, tracing, extensions, mounted } = options;
+  const { watch, reads } = options;
   const { timers } = ports;
   const { node, quotas, dataDir, version } = context;
   const operations = operationsWith(extensions);
@@ -154,7 +160,7 @@ export function createRouter(options: RouterOptions): Router {
   async function callerOf(
     request: Pick<IncomingMessage, 'url' | 'headers'>,
   ): Promise<Result<Caller>> {
-    const caller = await identify(request, auth, tokens);
+    const caller = await watch(request, await identify(request, auth, tokens));
     return caller.ok ? tenants.actingAs(caller.value, request.headers) : caller;
   }
 
@@ -222,6 +228,8 @@ export function createRouter(options: RouterOptions): Router {
     const request = requestOf(operation, session, name, validated, () => {
       isPolicyChecked = true;
     });
+    const unread = reads && (await reads.check(operation, request));
+    if (unread) return unread;
     const run = () => operation.handle(request as ApiRequest<never, never>);
     const result = await (operation.isCostly ? costly.take(caller.tenant, run) : run());
     if (result.ok)
@@ -275,7 +283,7 @@ export function createRouter(options: RouterOptions): Router {
       }),
     ),
     ...mounted.flatMap((each) => each.publicRoutes ?? []).map(publicRoute),
-    // The console's files contain no data. The page asks its user for an API key.
+    // The console's files contain no data. The page makes its user log in.
     ...CONSOLE_PATHS.map(
       (path): OpenRoute => ({
         method: 'GET',
@@ -453,7 +461,9 @@ export function createRouter(options: RouterOptions): Router {
     const caller = identified.value;
     const session = { caller, node, quotas, dataDir, signal: subscriber.signal };
     const checked = requestOf(route, session, id.value, validated.value);
-    const allowed = await route.handle(checked as ApiRequest<never, never>);
+    const allowed =
+      (await reads?.check(route, checked)) ??
+      (await route.handle(checked as ApiRequest<never, never>));
     if (!allowed.ok) return allowed;
     const target = allowed.value as SubscriptionTarget;
     const reauthenticate = reauthenticator(request, caller);

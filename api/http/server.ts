@@ -17,18 +17,26 @@ import {
   type SocketChannel,
   success,
   type TenantId,
+  valueIn,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { ControlClient } from '../control/client.ts';
 import type { DirectLink } from '../control/protocol.ts';
+import { type AccessSettings, checkAccessSettings } from './access-settings.ts';
 import type { ApiKeys } from './api-keys.ts';
+import type { WatchCredential } from './auth.ts';
+import { addressReader } from './client-address.ts';
 import { ConnectionLimits } from './connection-limits.ts';
+import { CredentialWatch } from './credential-watch.ts';
 import { endExperimentOn } from './experiments.ts';
-import type { HttpExtension } from './extension.ts';
+import type { HttpExtension, MountedExtension } from './extension.ts';
 import { GatewayTenants } from './gateway-tenants.ts';
 import { heldRequestsOf } from './held-requests.ts';
 import { checkListenAddress } from './listen-address.ts';
+import { LoginRoutes } from './login/login-routes.ts';
+import { SessionCache } from './login/session-cache.ts';
 import { Quotas } from './quotas.ts';
+import { ReadAudit } from './read-audit.ts';
 import { RequestTracing } from './request-tracing.ts';
 import { createRouter, isWebSocketSubscription } from './router.ts';
 import { SocketRoutes, socketRoutesOf } from './socket-routes.ts';
@@ -45,7 +53,7 @@ export interface HttpTls {
 }
 
 /** Where the server listens, and how it authenticates clients. */
-export interface HttpServerOptions {
+export interface HttpServerOptions extends AccessSettings {
   readonly dataDir: string;
   readonly keys: Pick<ApiKeys, 'callerOf'> & Partial<Pick<ApiKeys, 'list'>>;
   readonly host: string;
@@ -92,24 +100,45 @@ const LIMITS = {
  */
 const PROXY_KEEP_ALIVE_MS = 620_000;
 
-/** Starts the HTTP API for a data directory. Fails with ARGUMENT_INVALID or PORT_UNAVAILABLE. */
+/** Starts the HTTP API for a data directory. Fails with PORT_UNAVAILABLE, or as `checkAccessSettings` does. */
 export async function startHttpServer(options: HttpServerOptions): Promise<Result<HttpServer>> {
   const { dataDir, keys, host, port, tls, ports, version } = options;
   const { names = [], extensions = [], onTrouble = () => undefined } = options;
   const behindProxy = options.behindProxy === true;
   const allowed = checkListenAddress({ host, hasTls: Boolean(tls), behindProxy });
   if (!allowed.ok) return allowed;
+  const checked = checkAccessSettings(options);
+  if (!checked.ok) return checked;
+  const addressOf = valueIn(addressReader(behindProxy, options.trustedProxies));
   const node = options.direct
     ? ControlClient.beside(dataDir, options.direct)
     : new ControlClient(dataDir, () => undefined);
   const records = new TenantCache(node, ports);
   const quotas = new Quotas(dataDir, ports, onTrouble, records);
-  const tenants = new GatewayTenants({ records, keys, quotas, clock: ports.clock });
+  const tenants = new GatewayTenants({
+    records,
+    sessions: new SessionCache(node, ports),
+    keys,
+    quotas,
+    clock: ports.clock,
+  });
   // Reports an invalid tenants.yaml now. The server still starts, so that tenants can read their runs.
   quotas.termsOf('');
-  const context = { node, quotas, dataDir, version, behindProxy, onTrouble };
-  const mounted = extensions.flatMap((extension) => extension.mount?.(context) ?? []);
+  const context = { node, quotas, dataDir, version, behindProxy, addressOf, onTrouble };
   const auth = { keys: tenants, host, names, tls, behindProxy };
+  const credentials = new CredentialWatch({ node, ports, addressOf });
+  const watch: WatchCredential = (request, caller) => {
+    if (!caller.ok) return credentials.refused(request, caller);
+    credentials.accepted(caller.value);
+    if (request.socket) connections.authenticated(request.socket);
+    return caller;
+  };
+  const { loginFile } = options;
+  const login = new LoginRoutes({ context, auth, tenants, watch: credentials, ports, loginFile });
+  const mounted: readonly MountedExtension[] = [
+    { publicRoutes: login.routes },
+    ...extensions.flatMap((extension) => extension.mount?.(context) ?? []),
+  ];
   const longLived = { subscriptions: 0, sockets: 0 };
   const countOf = (kind: keyof typeof longLived) => (open: number) => {
     longLived[kind] = open;
@@ -126,6 +155,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     tracing,
     context,
     auth,
+    watch,
+    reads: options.auditReads ? new ReadAudit(ports.clock) : undefined,
     tenants,
     ports,
     subscriptions,
@@ -138,7 +169,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   };
   const serve = router.onSocketRequest;
   const socketRoutes = socketRoutesOf({ node, ports, serve, limitsRuns }, mounted, options.toNode);
-  const sockets = new SocketRoutes(socketRoutes, auth, countOf('sockets'));
+  const sockets = new SocketRoutes(socketRoutes, auth, watch, countOf('sockets'));
   const webSockets = new WebSocketSubscriptions(router.onWebSocket, ports.timers);
   const settings = {
     ...LIMITS,
@@ -184,7 +215,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
       const closed = new Promise((resolve) => server.close(resolve));
       await held.answerAll(ports.timers);
       for (const extension of mounted.toReversed()) await extension.close?.();
-      await tracing.flush();
+      await Promise.all([tracing.flush(), credentials.flush()]);
       subscriptions.close();
       webSockets.close();
       sockets.close();

@@ -1,9 +1,20 @@
 /** Serves the routes that take over a connection. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { errorOf, type Result, type SocketChannel } from '../../contracts/index.ts';
+import {
+  errorOf,
+  type Result,
+  type SkeinError,
+  type SocketChannel,
+} from '../../contracts/index.ts';
 import { replicaRoute } from './app-replicas.ts';
-import { type AuthSettings, checkHostAndOrigin, holderOfKey, loadKey } from './auth.ts';
+import {
+  type AuthSettings,
+  checkHostAndOrigin,
+  holderOfKey,
+  loadKey,
+  type WatchCredential,
+} from './auth.ts';
 import type { MountedExtension, SocketRoute } from './extension.ts';
 import { handOverThrough } from './replica-handover.ts';
 import { type RequestSocketParts, requestSocketRoute } from './request-socket.ts';
@@ -21,16 +32,26 @@ export const socketRoutesOf = (
   ...mounted.flatMap((each) => each.socketRoutes ?? []),
 ];
 
+const errorIn = (result: Result<unknown>): SkeinError | undefined =>
+  result.ok ? undefined : result.error;
+
 export class SocketRoutes {
   readonly #routes: ReadonlyMap<string, SocketRoute>;
   readonly #auth: AuthSettings;
+  readonly #watch: WatchCredential;
   readonly #onCount: (open: number) => void;
   /** The HTTP server no longer manages an upgraded socket, but would wait for it to close. */
   readonly #sockets = new Set<Duplex>();
 
-  constructor(routes: readonly SocketRoute[], auth: AuthSettings, onCount: (open: number) => void) {
+  constructor(
+    routes: readonly SocketRoute[],
+    auth: AuthSettings,
+    watch: WatchCredential,
+    onCount: (open: number) => void,
+  ) {
     this.#routes = new Map(routes.map((route) => [route.path, route]));
     this.#auth = auth;
+    this.#watch = watch;
     this.#onCount = onCount;
   }
 
@@ -54,7 +75,8 @@ export class SocketRoutes {
     const authenticate = () => holderOfKey(request.headers, this.#auth);
     const error =
       checkHostAndOrigin(request.headers, this.#auth) ??
-      (await loadKey(request.headers, this.#auth))?.error;
+      (await loadKey(request.headers, this.#auth))?.error ??
+      errorIn(await this.#watch(request, authenticate()));
     const handled: Result<void> = error
       ? { ok: false, error }
       : await route

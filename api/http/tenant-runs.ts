@@ -36,7 +36,7 @@ import {
   requestDigest,
   runIdForKey,
 } from '../../runs/index.ts';
-import type { ApiCall, Tenant } from '../../runtime/index.ts';
+import { type ApiCall, isSessionId, type Tenant } from '../../runtime/index.ts';
 import type { ControlClient, ControlRun } from '../control/client.ts';
 import { nodeNames, renameNodes } from '../control/members.ts';
 import { startAtOwner } from '../control/owner-start.ts';
@@ -122,7 +122,8 @@ function coalescerFor(node: ControlClient): RequestCoalescer {
 }
 
 /** Names a caller for event histories and the audit log. */
-export const nameOf = ({ name, id }: Caller): string => `${name} (key ${id})`;
+export const nameOf = ({ name, id }: Caller): string =>
+  `${name} (${isSessionId(id) ? 'session' : 'key'} ${id})`;
 
 /** A request to run a workflow, a plan or a single skill. */
 export interface RunRequest {

@@ -9,7 +9,7 @@ import {
   type TenantEntry,
   TenantSchema,
 } from '../../runtime/index.ts';
-import { KeySchema, keyViewOf, LifetimeSchema } from './configuration.ts';
+import { KeySchema, keyViewsOf, LifetimeSchema } from './configuration.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
 import { newTenantKey } from './tenant-keys.ts';
 import { nameOf } from './tenant-runs.ts';
@@ -39,7 +39,7 @@ const SecretViewSchema = Type.Object(
 /** A secret without its value. */
 export type SecretView = Static<typeof SecretViewSchema>;
 
-async function viewOf({ tenants, quotas, caller }: ApiRequest): Promise<Result<object>> {
+async function viewOf({ node, tenants, quotas, caller }: ApiRequest): Promise<Result<object>> {
   const { tenant, isHosted } = caller;
   const found = await tenants.records.refresh(tenant);
   if (!found.ok) return found;
@@ -52,7 +52,10 @@ async function viewOf({ tenants, quotas, caller }: ApiRequest): Promise<Result<o
     name: tenant,
     state: state === 'deleted' ? 'active' : state,
     settings: settings.value,
-    keys: keys.map((key) => keyViewOf({ ...key, tenant })),
+    keys: await keyViewsOf(
+      node,
+      keys.map((key) => ({ ...key, tenant })),
+    ),
   });
 }
 

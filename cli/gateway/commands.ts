@@ -4,13 +4,15 @@ import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { AuthorityOptions } from './certificates.ts';
-import { behindProxyOption } from './http-flags.ts';
+import { accessOptions } from './http-flags.ts';
 import type { CreateKeyOptions } from './keys.ts';
+import type { LoginOptions } from './login.ts';
 import type { ServeOptions } from './serve.ts';
+import type { SessionsOptions } from './sessions.ts';
 
 export function addGatewayCommands(program: CliCommand): void {
   const commands = () => import('./serve.ts');
-  program
+  const serve = program
     .add('serve', 'Serve the HTTP API and the console')
     .helpGroup(HELP_GROUPS.gateway)
     .example('skein serve --port 7420')
@@ -43,9 +45,9 @@ export function addGatewayCommands(program: CliCommand): void {
         'require client certificates from this CA (PEM), in addition to API keys',
       ).env('SKEIN_HTTP_TLS_CLIENT_CA'),
     )
-    .addOption(behindProxyOption())
     .addOption(new Option('--supervised', 'exit when the parent process exits').hideHelp())
     .handle(async (options: ServeOptions) => (await commands()).serveCommand(options));
+  for (const option of accessOptions()) serve.addOption(option);
   program
     .add('tenants', 'List tenants with their usage and quotas')
     .remote()
@@ -55,6 +57,27 @@ export function addGatewayCommands(program: CliCommand): void {
       (await import('./tenants.ts')).tenantsCommand(options),
     );
   addKeys(program);
+  addLogin(program);
+}
+
+function addLogin(program: CliCommand): void {
+  const commands = () => import('./login.ts');
+  const url = (): Option =>
+    new Option('--url <url>', 'address of the HTTP API').env('SKEIN_URL').makeOptionMandatory();
+  program
+    .add('login', 'Log in with an identity provider, for commands with --url')
+    .helpGroup(HELP_GROUPS.gateway)
+    .example('skein login --url https://skein.example.com')
+    .addOption(url())
+    .option('--tenant <name>', 'tenant to log in to, if you have several')
+    .option('--paste', 'the browser is on another machine, so paste its result (default over SSH)')
+    .handle(async (options: LoginOptions) => (await commands()).loginCommand(options));
+  program
+    .add('logout', 'End the session of skein login')
+    .helpGroup(HELP_GROUPS.gateway)
+    .example('skein logout --url https://skein.example.com')
+    .addOption(url())
+    .handle(async (options: LoginOptions) => (await commands()).logoutCommand(options));
 }
 
 function addKeys(program: CliCommand): void {
@@ -104,6 +127,16 @@ function addKeys(program: CliCommand): void {
     .option('--name <names...>', 'server host names in addition to localhost', [])
     .handle(async (options: AuthorityOptions, folder: string) =>
       (await import('./certificates.ts')).authorityCommand(folder, options),
+    );
+  keys
+    .add('sessions', 'List or revoke the sessions of people who have logged in')
+    .example('skein keys sessions --revoke ada@example.com')
+    .option(
+      '--revoke <who>',
+      'end the session with this ID, or all sessions of the person with this name',
+    )
+    .handle(async (options: SessionsOptions) =>
+      (await import('./sessions.ts')).sessionsCommand(options),
     );
   keys
     .add('revoke', 'Revoke an API key')

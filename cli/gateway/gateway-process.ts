@@ -3,7 +3,7 @@
  * restarted when it exits.
  */
 import { type AddressInfo, connect, createServer } from 'node:net';
-import { checkListenAddress, serveReplicasOf } from '../../api/index.ts';
+import { checkAccessSettings, checkListenAddress, serveReplicasOf } from '../../api/index.ts';
 import {
   failure,
   type ProcessHandle,
@@ -48,10 +48,12 @@ export function checkHttpFlags(flags: HttpFlags): Result<void> {
   });
 }
 
-/** Fails with PORT_UNAVAILABLE if the gateway could not listen, so that the start fails instead. */
+/** Fails with PORT_UNAVAILABLE or as `checkAccessSettings` does if the gateway could not start, so that the node's start fails instead. */
 export async function checkHttpPort(flags: HttpFlags): Promise<Result<void>> {
   const { clock, timers } = realPorts;
   const [host, port] = [hostOf(flags), flags.httpPort];
+  const access = port === undefined ? undefined : checkAccessSettings(flags);
+  if (access?.ok === false) return access;
   if (!port) return success(undefined);
   for (const untilMs = clock.monotonicMs() + RELEASE_MS; ; await sleep(timers, POLL_MS)) {
     const error = await new Promise<NodeJS.ErrnoException | undefined>((resolve) => {
@@ -79,7 +81,15 @@ export async function startGatewayProcess(
   options: HttpFlags & { readonly data: string },
   node?: SkeinNode,
 ): Promise<GatewayProcess | undefined> {
-  const { data, httpPort, httpName = [], behindProxy } = options;
+  const {
+    data,
+    httpPort,
+    httpName = [],
+    behindProxy,
+    trustedProxies,
+    loginFile,
+    auditReads,
+  } = options;
   const host = hostOf(options);
   if (httpPort === undefined) return undefined;
   const port = httpPort === 0 ? await freePort(0, host) : httpPort;
@@ -100,6 +110,9 @@ export async function startGatewayProcess(
       `--host=${host}`,
       ...httpName.map((name) => `--name=${name}`),
       ...(behindProxy ? ['--behind-proxy'] : []),
+      ...(trustedProxies ? [`--trusted-proxies=${trustedProxies}`] : []),
+      ...(loginFile === undefined ? [] : [`--login-file=${loginFile}`]),
+      ...(auditReads ? ['--audit-reads'] : []),
     ];
     child = realProcesses.start({
       file: process.execPath,

@@ -1,13 +1,17 @@
 /** Changes API keys in a data directory, which needs no running node, or through the HTTP API. */
 import type { RemoteApi } from '../../api/control/remote-api.ts';
-import { type ApiKey, ApiKeys, keyItemName } from '../../api/http/index.ts';
+import { type ApiKey, ApiKeys, keyItemName, lastUsesOf } from '../../api/http/index.ts';
 import { type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { NodeReach } from '../../runtime/index.ts';
 import { printReach, type Reach, shareChange } from '../shared/reach.ts';
 import { remoteOf } from '../shared/remote.ts';
+import { clientOf } from '../shared/running.ts';
 
-export type ListedKey = Omit<ApiKey, 'hash'>;
+export interface ListedKey extends Omit<ApiKey, 'hash'> {
+  /** Null if no use is recorded, and undefined if no node can tell. */
+  readonly lastUsedAtMs: number | null | undefined;
+}
 
 interface NewKey extends Pick<ApiKey, 'name' | 'tenant' | 'role' | 'serves'> {
   /** The lifetime. Undefined means until it is revoked. */
@@ -38,7 +42,11 @@ function localStore(dataDir: string): KeyStore {
     },
     list: async () => {
       const found = keys.list();
-      return found.ok ? success(found.value.map(({ hash: _, ...key }) => key)) : found;
+      if (!found.ok) return found;
+      const uses = await lastUsesOf(clientOf(dataDir), found.value);
+      return success(
+        found.value.map(({ hash: _, ...key }, at) => ({ ...key, lastUsedAtMs: uses[at] })),
+      );
     },
     revoke: async (wanted) => {
       const revoked = keys.revoke(wanted);
@@ -52,6 +60,7 @@ function localStore(dataDir: string): KeyStore {
 interface KeyView extends Pick<ApiKey, 'id' | 'name' | 'tenant' | 'role' | 'serves'> {
   readonly created: string;
   readonly expires: string | null;
+  readonly lastUsed?: string | null;
 }
 
 interface Changed {
@@ -65,10 +74,11 @@ function remoteStore(remote: RemoteApi): KeyStore {
     const found = await remote.call<{ readonly keys: readonly KeyView[] }>('GET', '/v1/keys');
     if (!found.ok) return found;
     return success(
-      found.value.keys.map(({ created, expires, ...key }) => ({
+      found.value.keys.map(({ created, expires, lastUsed, ...key }) => ({
         ...key,
         createdAtMs: Date.parse(created),
         expiresAtMs: expires === null ? null : Date.parse(expires),
+        lastUsedAtMs: typeof lastUsed === 'string' ? Date.parse(lastUsed) : lastUsed,
       })),
     );
   };

@@ -53,12 +53,21 @@ export async function listKeysCommand({ data, json }: GlobalOptions): Promise<nu
   else if (keys.value.length === 0) printLine('No API keys. To create one: skein keys create NAME');
   else
     printTable(keys.value.map(keyRow), {
-      header: ['id', 'name', 'role', 'tenant', 'created', 'expires'],
+      header: ['id', 'name', 'role', 'tenant', 'created', 'expires', 'last used'],
     });
   return 0;
 }
 
-function keyRow({ id, name, tenant, role, serves, createdAtMs, expiresAtMs }: ListedKey): Row {
+function keyRow({
+  id,
+  name,
+  tenant,
+  role,
+  serves,
+  createdAtMs,
+  expiresAtMs,
+  lastUsedAtMs,
+}: ListedKey): Row {
   const isExpired = expiresAtMs !== null && expiresAtMs <= realPorts.clock.wallMs();
   const expiry = expiresAtMs === null ? 'never' : datedTime(expiresAtMs, realPorts.clock.wallMs());
   return [
@@ -70,6 +79,11 @@ function keyRow({ id, name, tenant, role, serves, createdAtMs, expiresAtMs }: Li
     tenant,
     shortTime(createdAtMs),
     isExpired ? red(`expired ${expiry}`) : expiry,
+    typeof lastUsedAtMs === 'number'
+      ? shortTime(lastUsedAtMs)
+      : lastUsedAtMs === null
+        ? 'not seen'
+        : 'unknown',
   ];
 }
 

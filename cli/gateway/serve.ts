@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync, watchFile } from 'node:fs';
 import { type HttpServer, type HttpTls, startGateway } from '../../api/http/index.ts';
+import type { AccessSettings } from '../../api/index.ts';
 import { decodeText, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { loadHttpExtensions } from '../../features/index.ts';
 import { openParentPipe, parentSocketChannel } from '../../host/index.ts';
@@ -17,7 +18,7 @@ import { onStopSignal } from '../shared/stop-signals.ts';
 
 const RENEWAL_MS = 2_000;
 
-export interface ServeOptions extends GlobalOptions {
+export interface ServeOptions extends GlobalOptions, AccessSettings {
   readonly host: string;
   readonly port: number;
   readonly name: readonly string[];
@@ -50,6 +51,9 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
     names,
     tls: tls.value,
     behindProxy: options.behindProxy,
+    trustedProxies: options.trustedProxies,
+    loginFile: options.loginFile,
+    auditReads: options.auditReads,
     toNode: parent && parentSocketChannel(),
     extensions: await loadHttpExtensions(),
     warn: (message) => printNote(`warning: ${message}`),
@@ -60,7 +64,7 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
   watchTls(options, renew);
   if (json) printJson({ ready: { url, pid: process.pid } });
   else printLine(`Serving ${data} at ${bold(url)}. Press Ctrl-C to stop.`);
-  if (!hasKeys && !parent)
+  if (!hasKeys && !parent && options.loginFile === undefined)
     printNote(`There are no API keys yet. To create one: skein keys create NAME --data ${data}`);
   await new Promise<void>((stopped) => onStopSignal(async () => stopped()));
   await close();

@@ -76,7 +76,10 @@ export class CliCommand extends Command {
       '--url <url>',
       'use the HTTP API at this URL (of a list, the first), not a data directory',
     );
-    const key = new Option('--key-file <file>', 'file with the API key; default: $SKEIN_API_KEY');
+    const key = new Option(
+      '--key-file <file>',
+      'file with the API key; default: $SKEIN_API_KEY, or the session of skein login',
+    );
     return this.addOption(url.env('SKEIN_URL').helpGroup(group)).addOption(key.helpGroup(group));
   }
 
@@ -247,7 +250,7 @@ export class CliCommand extends Command {
         process.env.SKEIN_URL &&
         !hasData &&
         nats === undefined &&
-        path !== 'runbook' &&
+        !/^(runbook|login|logout)$/.test(path) &&
         (needsNode || existsSync(data))
       )
         process.stderr.write(

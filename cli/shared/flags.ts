@@ -15,7 +15,7 @@ const { settingNames, settingOf, variableOf } = kinds;
 export function dropFalseVariables(env: NodeJS.ProcessEnv): void {
   const isFlag = (name: kinds.SettingName) => settingOf(name).kind.schema.type === 'boolean';
   const settings = ALL_SETTINGS.filter(isFlag).map(variableOf);
-  for (const name of ['SKEIN_JSON', 'SKEIN_BEHIND_PROXY', ...settings])
+  for (const name of ['SKEIN_JSON', 'SKEIN_BEHIND_PROXY', 'SKEIN_AUDIT_READS', ...settings])
     if (/^(0|no|off|false)?$/i.test(env[name] ?? 'unset')) delete env[name];
 }
 

@@ -29,7 +29,16 @@ export const HTTP_ERRORS = {
     'final',
   )<{ reason: string }>(
     (d) => `the request has no valid API key: ${d.reason}`,
-    'Send the header `Authorization: Bearer KEY`, or give the CLI the key in SKEIN_API_KEY or --key-file. Create a key with `skein keys create NAME`.',
+    'Send the header `Authorization: Bearer KEY`, or give the CLI the key in SKEIN_API_KEY or --key-file. Create a key with `skein keys create NAME`. A person can run `skein login` instead.',
+  ),
+  LOGIN_FAILED: row(
+    'input',
+    401,
+    2,
+    'final',
+  )<{ reason: string }>(
+    (d) => `the login failed: ${d.reason}`,
+    'Log in again. If it fails again, an administrator can compare the login file with the registration at the identity provider; see docs/guides/access.md.',
   ),
   TOKEN_INVALID: row(
     'input',

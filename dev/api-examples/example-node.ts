@@ -21,6 +21,7 @@ import { keySeedOf } from '../../runtime/data-directory/node-key-file.ts';
 import { readEffects } from '../../runtime/index.ts';
 import { voteBytes } from '../../sandbox/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
+import { CLIENT, startIdentityProvider } from '../../tests/support/identity-provider.ts';
 import { keyText, newSeed, nodeKeyOf, startNatsServer } from '../../transport/index.ts';
 import { root } from '../run.ts';
 
@@ -128,6 +129,14 @@ export async function startExampleNode() {
   };
   const { random } = realPorts;
   const provider = stack.use(await startProvider());
+  const identityProvider = stack.use(
+    await startIdentityProvider({ ada: { email: 'ada@example.com' } }),
+  );
+  const login = {
+    issuer: identityProvider.issuer,
+    ...CLIENT,
+    rules: [{ when: {}, role: 'reader' }],
+  };
   const nats = await startNats(join(folder, 'nats'));
   stack.defer(() => nats.close());
   const approver = nodeKeyOf(newSeed(random));
@@ -164,7 +173,7 @@ export async function startExampleNode() {
       dataDir,
       threads: 1,
       log: SILENT,
-      http: { port: 0 },
+      http: { port: 0, loginFile: write('login.yaml', login) },
       cluster: { name: 'shop', nodeName: 'node-1', natsUrl: nats.url },
       effects: valueIn(await readEffects(effects)),
       policyFile: write('policy.cedar', POLICY),
@@ -181,6 +190,7 @@ export async function startExampleNode() {
   );
   stack.defer(() => node.close());
   const url = node.httpUrl as string;
+  identityProvider.register([`${url}/`]);
   const resources = stack.move();
   return {
     node,
@@ -189,6 +199,7 @@ export async function startExampleNode() {
     dataDir,
     startWorker: () => startWorker(url, apiKeys.worker, join(folder, 'worker')),
     apiKeys,
+    identityProvider,
     /** Returns the signed vote of the approver `ada` for an approval, as the API shows it. */
     approve({
       id,

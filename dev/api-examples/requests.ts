@@ -247,6 +247,22 @@ const administration: Scenario = async (api) => {
   await api.record('sendCommand', { body: { method: 'GET', path: '/v1/schedules' } });
 };
 
+const logins: Scenario = async (api, { url, identityProvider }) => {
+  await api.record('getLogin');
+  const redirect = `${url}/`;
+  const started = await api.record('startLogin', { body: { redirect } });
+  const response = (await identityProvider.logIn(started.url, 'ada')).search.slice(1);
+  const { token } = await api.record('finishLogin', {
+    body: { redirect, secret: started.secret, response },
+  });
+  await api.record('listSessions');
+  await api.record('logOut', { body: {}, headers: { authorization: `Bearer ${token}` } });
+  const customer = { body: { name: 'grace@example.com' }, headers: { 'skein-tenant': 'trial' } };
+  const { link } = await api.record('createConsoleLink', customer);
+  await api.record('redeemLink', { body: { link } });
+  await api.record('revokeSessions', at('grace@example.com', {}));
+};
+
 const workers: Scenario = async (api, { url, apiKeys, startWorker }) => {
   await using _worker = await startWorker();
   await api.until('listWorkers', {}, ({ workers }) => workers.length > 0);
@@ -333,6 +349,7 @@ export const SCENARIOS: readonly Scenario[] = [
   models,
   federation,
   administration,
+  logins,
   workers,
   nodes,
   problems,

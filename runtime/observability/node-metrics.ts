@@ -55,7 +55,7 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
       machine(),
       partitionReadings(parts),
       virtualReadings(parts),
-      subscriptionReadings(parts),
+      gatewayReadings(parts),
       identityReadings(parts),
       namedReadings(parts).then(named),
     ]);
@@ -238,12 +238,17 @@ const virtualReadings = ({ node }: ObservedParts): readonly Reading[] =>
     ['skein_virtual_refused_total', counts.refused, { kind }],
   ]);
 
-function subscriptionReadings({ node }: ObservedParts): readonly Reading[] {
+function gatewayReadings({ node }: ObservedParts): readonly Reading[] {
   const { open, slow, refused } = node.gateway.subscriptions();
   return [
     ['skein_actor_subscriptions', open],
     ['skein_actor_subscriptions_dropped_total', slow, { reason: 'slow' }],
     ['skein_actor_subscriptions_dropped_total', refused, { reason: 'limit' }],
+    ...Array.from(
+      node.credentials.refused,
+      ([reason, count]): Reading => ['skein_http_credentials_refused_total', count, { reason }],
+    ),
+    ['skein_http_address_limited_total', node.credentials.limited],
   ];
 }
 
@@ -261,6 +266,7 @@ export interface ObservedParts {
     | 'callLimits'
     | 'threads'
     | 'virtual'
+    | 'credentials'
     | 'gateway'
     | 'config'
     | 'members'

@@ -16,6 +16,7 @@ import {
   valueIn,
   within,
 } from '../../contracts/index.ts';
+import type { Sessions } from '../access/sessions.ts';
 import { destinationsOf } from '../cluster-config/secret-cipher.ts';
 import type { TenantState } from '../config-files/tenant-state.ts';
 import type { AuditEvent } from '../policy/audit-operator.ts';
@@ -35,6 +36,7 @@ export interface NodeTenantsParts {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly log: Pick<Log, 'debug'>;
   readonly secrets: TenantSecrets;
+  readonly sessions: Pick<Sessions, 'revokeTenant'>;
   readonly audit: (event: AuditEvent) => Promise<void>;
   /** Makes the other nodes call `sync`, and waits briefly for them. Undefined on a standalone node. */
   readonly announce: (() => Promise<void>) | undefined;
@@ -186,20 +188,28 @@ export class NodeTenants {
     };
   }
 
-  /** Stops a tenant's work, and deletes its keys and secrets. Fails as the store does. */
+  /** Stops a tenant's work, and deletes its keys, sessions and secrets. Fails as the store does. */
   markDeleting(tenant: string): Promise<Result<void>> {
     const deleting = ({ createdAtMs } = newRecord(this.#nowMs())): TenantRecord => ({
       ...newRecord(createdAtMs),
       state: 'deleting',
     });
-    return resultOf(() => this.#write(tenant, deleting));
+    return resultOf(async () => {
+      await this.#write(tenant, deleting);
+      valueIn(await this.#parts.sessions.revokeTenant(tenant));
+    });
   }
 
   /** Frees the name of a tenant that has been erased. One that has been created again since then stays. */
   forget(tenant: string): Promise<Result<void>> {
     const deleted = (stored?: TenantRecord): TenantRecord =>
       stored && stored.state !== 'deleting' ? stored : { ...newRecord(0), state: 'deleted' };
-    return resultOf(() => this.#write(tenant, deleted));
+    return resultOf(async () => {
+      // A login that was under way may have ended after the deletion began.
+      if (this.#directory.records.get(tenant)?.state === 'deleting')
+        valueIn(await this.#parts.sessions.revokeTenant(tenant));
+      await this.#write(tenant, deleted);
+    });
   }
 
   #apply(tenant: string, change: StorableChange): Promise<void> {

@@ -1,18 +1,19 @@
 /** The entry point of the web console, a single-page client of the HTTP API. */
 
 import { render } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { type SkeinClient, SkeinHttpError } from 'skein/client';
 import { ActorPage } from './actor-page.tsx';
 import { ActorListPage, ActorTypesPage } from './actors-page.tsx';
 import { Alerts } from './alerts.tsx';
 import { ApprovalsPage } from './approvals-page.tsx';
 import { ChaosPage, ExperimentPage, Faults } from './chaos-page.tsx';
-import { Problem } from './components.tsx';
 import { CustomerContext, useCustomer } from './customer.ts';
 import { FailedTurns } from './failed-turns.tsx';
 import { FailuresPage } from './failures-page.tsx';
 import { HaltAll, Halts } from './halts.tsx';
+import { askForCredentials, finishLogin } from './login.ts';
+import { Login, TerminalLogin } from './login-page.tsx';
 import { LogsPage } from './logs-page.tsx';
 import { NodePage } from './node-page.tsx';
 import { NodesPage } from './nodes-page.tsx';
@@ -22,45 +23,13 @@ import { RunPage } from './run-page.tsx';
 import { InTenantOfRun } from './run-tenant.tsx';
 import { RunsPage } from './runs-page.tsx';
 import { SchedulesPage } from './schedules-page.tsx';
-import { clientOf, focused, setSessionKey, useQuery, useRoute } from './session.ts';
+import { clientOf, hasSession, setSessionKey, useQuery, useRoute } from './session.ts';
 import { SkillsPage } from './skills-page.tsx';
 import { TenantNotice, TenantSwitch } from './tenant-switch.tsx';
 import { LAST_HOUR } from './time-range.ts';
 import { TracePage } from './trace-page.tsx';
 import { WholeTracePage } from './whole-trace.tsx';
 import { WorkflowsPage } from './workflows-page.tsx';
-
-function Login({ why }: { why?: string | undefined }) {
-  const [key, setKey] = useState('');
-  const enter = (event: Event): void => {
-    event.preventDefault();
-    setSessionKey(key.trim());
-  };
-  return (
-    <main>
-      <form class="card login" onSubmit={enter}>
-        <h1>Skein</h1>
-        <label for="key">
-          API key. Create one with <code>skein keys create NAME</code> in a terminal.
-        </label>
-        <div class="row">
-          <input
-            ref={focused}
-            id="key"
-            type="password"
-            autocomplete="off"
-            value={key}
-            onInput={(event) => setKey(event.currentTarget.value)}
-          />
-          <button type="submit" class="main">
-            Log in
-          </button>
-        </div>
-        <Problem text={why} />
-      </form>
-    </main>
-  );
-}
 
 const PAGES = [
   ['overview', 'Overview'],
@@ -195,6 +164,11 @@ function PendingCount({ client }: { client: SkeinClient }) {
   return count === 0 ? null : <span class="count">{count}</span>;
 }
 
+function logOut(): void {
+  askForCredentials();
+  setSessionKey(null);
+}
+
 function Console({ client }: { client: SkeinClient }) {
   const route = useRoute();
   const caller = useQuery(
@@ -209,7 +183,16 @@ function Console({ client }: { client: SkeinClient }) {
     5_000,
     [],
   );
-  if (caller.value === null) return <Login why="This API key is unknown, expired or revoked." />;
+  if (caller.value === null)
+    return (
+      <Login
+        why={
+          hasSession()
+            ? 'Your session has expired or was revoked.'
+            : 'This API key is unknown, expired or revoked.'
+        }
+      />
+    );
   const role = caller.value?.role;
   const isOperator = canOperate(role);
   const customer = useCustomer(client, caller.value);
@@ -259,7 +242,7 @@ function Console({ client }: { client: SkeinClient }) {
               {caller.value.name}, {caller.value.role} of {caller.value.tenant}
             </span>
           )}
-          <button type="button" onClick={() => setSessionKey(null)}>
+          <button type="button" onClick={logOut} title={caller.value?.name}>
             Log out
           </button>
         </span>
@@ -280,9 +263,15 @@ function Console({ client }: { client: SkeinClient }) {
   );
 }
 
-const client = await clientOf();
+async function firstPage() {
+  const { problem, forTerminal } = await finishLogin();
+  if (forTerminal !== undefined) return <TerminalLogin response={forTerminal} />;
+  const client = problem === undefined && (await clientOf());
+  return client ? <Console client={client} /> : <Login why={problem} />;
+}
+
 const root = document.querySelector('#console');
-if (root) render(client ? <Console client={client} /> : <Login />, root);
+if (root) render(await firstPage(), root);
 
 function canOperate(role: string | undefined): boolean {
   return role === 'operator' || role === 'admin';

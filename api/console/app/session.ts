@@ -17,7 +17,7 @@ const KEY = `skein-key${PREFIX}`;
 function keyIn(hash: string): string | undefined {
   const [, key] = /^#key=(skein_[\w.-]+)$/.exec(hash) ?? [];
   if (key !== undefined) {
-    sessionStorage.setItem(KEY, key);
+    keepSessionKey(key);
     history.replaceState(null, '', '#/overview');
   }
   return key ?? sessionStorage.getItem(KEY) ?? undefined;
@@ -28,14 +28,28 @@ const otherTabs = new BroadcastChannel(KEY);
 let onKey: (key?: string) => void = () => undefined;
 otherTabs.onmessage = ({ data }: MessageEvent<'who' | 'out' | { readonly key: string }>) => {
   const key = sessionStorage.getItem(KEY);
-  if (data === 'out') logOut();
+  if (data === 'out') void logOut();
   else if (data !== 'who') onKey(data.key);
   else if (key !== null) otherTabs.postMessage({ key });
 };
 
-/** Clears the session, so that nothing remains for the next user. */
-function logOut(): void {
+/** Whether the tab's credential is the token of a session, and not an API key. */
+export const hasSession = (): boolean =>
+  sessionStorage.getItem(KEY)?.startsWith('skein_session_') === true;
+
+/** Replaces the tab's credential. */
+export const keepSessionKey = (key: string): void => sessionStorage.setItem(KEY, key);
+
+const LOGOUT_MS = 3_000;
+
+/** Ends the session, so that nothing remains for the next user. */
+async function logOut(): Promise<void> {
+  const headers = { authorization: `Bearer ${sessionStorage.getItem(KEY)}` };
+  const request = { method: 'POST', headers, body: '{}', signal: AbortSignal.timeout(LOGOUT_MS) };
+  const ended = hasSession() ? fetch(`${API_URL}/v1/logout`, request) : undefined;
   sessionStorage.clear();
+  // If the node does not answer, the session expires by itself, and the browser no longer has its token.
+  await ended?.catch(() => undefined);
   location.reload();
 }
 
@@ -51,7 +65,7 @@ const keyFromOtherTabs = (): Promise<string | undefined> =>
 export async function clientOf(): Promise<SkeinClient | undefined> {
   const key = keyIn(location.hash) ?? (await keyFromOtherTabs());
   if (key === undefined) return undefined;
-  sessionStorage.setItem(KEY, key);
+  keepSessionKey(key);
   const tenant = new URLSearchParams(location.search).get('tenant') || undefined;
   return new SkeinClient({ url: API_URL, key, tenant });
 }
@@ -60,9 +74,9 @@ export async function clientOf(): Promise<SkeinClient | undefined> {
 export function setSessionKey(key: string | null): void {
   if (key === null) {
     otherTabs.postMessage('out');
-    logOut();
+    void logOut();
   } else {
-    sessionStorage.setItem(KEY, key);
+    keepSessionKey(key);
     location.reload();
   }
 }

@@ -4,6 +4,7 @@ import { TOOL_PROTOCOL } from '../../../contracts/index.ts';
 import { REQUEST_SOCKET } from '../../client/socket-protocol.ts';
 import { CLIENT_MODULE_PATH } from '../client-module.ts';
 import type { HttpExtension } from '../extension.ts';
+import { LOGIN_ROUTES } from '../login/login-routes.ts';
 import { operationsWith } from '../operations.ts';
 import { WEBHOOK_ROUTE } from '../webhook-receiver.ts';
 import { describeOperation } from './describe-operation.ts';
@@ -146,11 +147,27 @@ const BUILT_IN_ROUTES: readonly DescribedRoute[] = [
   },
 ];
 
+const loginRoutes = Object.entries(LOGIN_ROUTES).map(
+  ([operationId, route]): DescribedRoute => ({
+    method: route.method,
+    path: route.path,
+    operationId,
+    summary: route.summary,
+    security: [],
+    ...('body' in route && { requestBody: { required: true, content: jsonContent(route.body) } }),
+    responses: {
+      200: { description: 'The result.', content: jsonContent(route.answer) },
+      ...TENANT_PROBLEM_RESPONSES,
+    },
+  }),
+);
+
 /** Returns every route that the document describes, without examples. */
 export const describedRoutes = (
   extensions: readonly HttpExtension[],
 ): readonly DescribedRoute[] => [
   ...operationsWith(extensions).map(describeOperation),
   ...BUILT_IN_ROUTES,
+  ...loginRoutes,
   ...extensions.flatMap((extension) => extension.describedRoutes ?? []),
 ];

@@ -2,8 +2,6 @@
  * Checks a worker's API key, and then copies bytes between its WebSocket and a node. The worker
  * never reaches the control socket's routes: the node treats the connection as a stream of replies.
  */
-import type { IncomingMessage } from 'node:http';
-import { isIP } from 'node:net';
 import { type Duplex, pipeline } from 'node:stream';
 import { WORKER_OPERATOR } from '../../../actors/index.ts';
 import {
@@ -30,7 +28,7 @@ export class WorkerGateway {
 
   /** Fails with API_KEY_REFUSED, ROLE_MISSING, POLICY_DENIED or NODE_AWAY. */
   async connect(exchange: SocketExchange): Promise<Result<void>> {
-    const { node, behindProxy } = this.#context;
+    const { node, addressOf } = this.#context;
     const { request, authenticate } = exchange;
     const authenticated = authenticate();
     if (!authenticated.ok) return authenticated;
@@ -40,7 +38,7 @@ export class WorkerGateway {
       return failure('ROLE_MISSING', { role: 'worker', has: caller.role });
     const counted = this.#sockets.admit(caller.id, exchange);
     if (!counted.ok) return counted;
-    const address = addressOf(request, behindProxy);
+    const address = addressOf(request);
     const permitted = await permit({ node, caller }, 'connectWorker', address);
     if (!permitted.ok) return permitted;
     // The ledger accepts only these characters in a name.
@@ -53,13 +51,6 @@ export class WorkerGateway {
     await relay(exchange, hub);
     return success(undefined);
   }
-}
-
-/** A proxy appends the address of its client, so only the last entry of the header can be believed. */
-function addressOf({ headers, socket }: IncomingMessage, behindProxy = false): string {
-  const forwarded = behindProxy && String(headers['x-forwarded-for']).split(',').at(-1)?.trim();
-  const address = forwarded && isIP(forwarded) ? forwarded : (socket.remoteAddress ?? '');
-  return address.replace(/^::ffff:(?=\d+\.)/, '');
 }
 
 async function relay({ request, socket, head }: SocketExchange, hub: Duplex) {

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { CONSOLE_PATHS } from '../../../api/console/serve-console.ts';
+import { LoginRoutes } from '../../../api/http/login/login-routes.ts';
 import recorded from '../../../api/http/openapi/recorded.json' with { type: 'json' };
 import { createRouter } from '../../../api/http/router.ts';
 import { RUN_EVENTS } from '../../../api/http/run-events.ts';
@@ -21,7 +22,10 @@ const read = (file: string) => readFileSync(`${ROOT}${file}`, 'utf8');
 
 it('describes exactly the routes that the server has, except HEAD and the files of the console', () => {
   const context = { dataDir: `${ROOT}no-such-folder`, version: '1', onTrouble: () => undefined };
-  const mounted = extensions.flatMap((extension) => extension.mount?.(context) ?? []);
+  const mounted = [
+    { publicRoutes: new LoginRoutes({ context, ports: realPorts }).routes },
+    ...extensions.flatMap((extension) => extension.mount?.(context) ?? []),
+  ];
   const router = createRouter({ context, ports: realPorts, extensions, mounted });
   const sockets = socketRoutesOf({ ports: realPorts }, mounted);
   const served = [...router.routes, ...sockets.map(({ path }) => ({ method: 'GET', path }))]
@@ -97,7 +101,8 @@ it('has schemas that accept a recorded example, and reject it with a wrong field
 it('publishes no local path, host name or credential in a recording', () => {
   const text = JSON.stringify(recorded);
   const hosts = new Set(Array.from(text.matchAll(/\w+:\/\/([\w.:-]+)/g), ([, host]) => host));
-  const allowed = /^(127\.0\.0\.1:7420|skein\.dev|www\.w3\.org|json-schema\.org)$/;
+  const allowed =
+    /^(127\.0\.0\.1:7420|login\.example\.com|skein\.dev|www\.w3\.org|json-schema\.org)$/;
   expect([...hosts].filter((host) => !allowed.test(host))).toEqual([]);
   expect(text).not.toMatch(/\/(tmp|home|root|Users|private)\/|skein-examples-/);
   const { createKey, createActorToken, showCallback } = recorded.operations;

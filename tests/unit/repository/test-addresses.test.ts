@@ -34,6 +34,7 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
     'tests/e2e/deploy/node-http.test.ts',
     'tests/integration/api/actor-tokens.test.ts',
     'tests/integration/api/http.test.ts',
+    'tests/integration/api/login.test.ts',
     'tests/integration/api/openapi-examples.test.ts',
     'tests/integration/cli/authoring/import-tools.test.ts',
     'tests/integration/cli/authoring/pack.test.ts',
