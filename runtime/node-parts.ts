@@ -183,7 +183,12 @@ export class NodeParts {
     });
     this.cipher = openSecretCipher(dataDir, opened.secret.seed, opened.cluster, system.random);
     this.config = this.#openConfig();
-    this.sessions = new Sessions(opened.values, ports.clock, auditTo(journal, system.log));
+    this.sessions = new Sessions({
+      values: opened.values,
+      clock: ports.clock,
+      audit: auditTo(journal, system.log),
+      findTenant: (tenant) => this.tenants.find(tenant),
+    });
     this.tenants = new NodeTenants({
       sessions: this.sessions,
       values: opened.values,

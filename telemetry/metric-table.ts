@@ -86,6 +86,9 @@ export const METRICS = {
   skein_queued_runs: gauge(
     'Runs that wait for their turn to start or continue, including those that flow control holds. Those that are in memory also count as active.',
   ),
+  skein_capacity_wait_seconds: gauge(
+    "Time for which the oldest run or call has waited for this node's capacity, or 0. More nodes shorten it, so it suits an autoscaler.",
+  ),
   skein_backlog_runs: tenantGauge(
     'Runs that wait, by reason: flow_control, replicas (all that have the tool are busy) or capacity (of the node, with an empty workflow).',
     'workflow',

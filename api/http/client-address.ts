@@ -9,9 +9,9 @@ const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIP(address) === 4 ? 'i
 
 /** Returns an address in its one spelling. Some proxies add the port. Returns undefined for any other text. */
 export function normalAddress(text = ''): string | undefined {
-  const address = isIP(text) ? text : SocketAddress.parse(text)?.address;
-  if (address === undefined || isIP(address) === 4) return address;
-  return new SocketAddress({ address, family: 'ipv6' }).address.replace(/^::ffff:(?=\d+\.)/, '');
+  if (isIP(text) === 4) return text;
+  const withPort = isIP(text) === 6 ? `[${text.replace(/%.*/, '')}]:0` : text;
+  return SocketAddress.parse(withPort)?.address.replace(/^::ffff:(?=\d+\.)/, '');
 }
 
 /** Returns what counts as one client. An IPv6 subscriber has a whole /64, and could change its address for every request. */

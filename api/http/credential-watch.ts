@@ -8,6 +8,7 @@ import {
   failure,
   keepNewest,
   type Ports,
+  type Result,
   type SkeinError,
   sleep,
   type TimerHandle,
@@ -24,7 +25,10 @@ type Request = Pick<IncomingMessage, 'headers'> & Partial<Pick<IncomingMessage, 
 
 /** What one address may have of refusals, and as much of logins. */
 const RATE = { burst: 200, perSecond: 20 };
-/** A refusal beyond that rate keeps its status, because clients retry a 429, and is held for this long. */
+const PERSON_RATE = { burst: 100, perSecond: 1 / 60 };
+/** An address that sends its bodies slowly must not hold the requests that all logins share. */
+const LOGINS_AT_ONCE = 50;
+/** A refusal beyond `RATE` keeps its status, because clients retry a 429, and is held for this long. */
 const DELAY_MS = 1_000;
 /** The refusals that are held for one address, and for all. Any more get a 429 at once. */
 const HELD_MAX = { address: 256, all: 4_096 };
@@ -101,10 +105,19 @@ export class CredentialWatch {
     return failed;
   }
 
-  /** A login causes requests to the identity provider. Fails with OVERLOADED. */
-  admitLogin(request: Request): Failure | undefined {
+  /** Serves a step of a login, which causes requests to the identity provider. Fails with OVERLOADED. */
+  async admitLogin<T>(request: Request, serve: () => Promise<Result<T>>): Promise<Result<T>> {
     const name = `login ${networkOf(this.#addressOf(request))}`;
-    return this.#take(name) ? undefined : tooMany('logins');
+    if (!this.#take(name) || (this.#held.get(name) ?? 0) >= LOGINS_AT_ONCE)
+      return tooMany('logins');
+    this.#hold(name, 1);
+    return serve().finally(() => this.#hold(name, -1));
+  }
+
+  /** Keeps one person from filling the store of sessions. Fails with OVERLOADED. */
+  admitPerson(subject: string): Failure | undefined {
+    if (this.#take(`person ${subject}`, PERSON_RATE)) return undefined;
+    return failure('OVERLOADED', { reason: 'this person has logged in too often' });
   }
 
   /** Sends what has not been reported yet. */
@@ -123,9 +136,9 @@ export class CredentialWatch {
     return socket ? this.#parts.addressOf({ headers, socket }) : '';
   }
 
-  #take(name: string): boolean {
+  #take(name: string, rate = RATE): boolean {
     const nowMs = this.#parts.ports.clock.monotonicMs();
-    const bucket = this.#rates.get(name) ?? new TokenBucket(RATE, nowMs);
+    const bucket = this.#rates.get(name) ?? new TokenBucket(rate, nowMs);
     keepNewest(this.#rates, name, bucket, ADDRESSES_MAX);
     const isWithin = bucket.take(nowMs);
     if (!isWithin) this.#pending().limited++;

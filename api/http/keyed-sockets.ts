@@ -1,11 +1,20 @@
 /** Limits the long-lived connections of each API key, and closes those of a key that is no longer valid. */
-import { failure, type Ports, type Result, success, TokenBucket } from '../../contracts/index.ts';
+import {
+  failure,
+  keepNewest,
+  type Ports,
+  type Result,
+  success,
+  TokenBucket,
+} from '../../contracts/index.ts';
 import type { SocketExchange } from './extension.ts';
 
 /** Each connection adds a record to the audit log. All clients of a key can still connect at once. */
 const CONNECTS_PER_SECOND = 5;
 /** How soon a revoked or expired key loses its connections. */
 const RECHECK_MS = 1_000;
+/** Each session counts as a key, so their number has no other bound. */
+const KEYS_MAX = 50_000;
 
 /** The connections of one kind of client to one gateway. */
 export class KeyedSockets {
@@ -29,7 +38,7 @@ export class KeyedSockets {
       open: 0,
       connects: new TokenBucket({ burst: this.#perKey, perSecond: CONNECTS_PER_SECOND }, nowMs),
     };
-    this.#usage.set(key, usage);
+    keepNewest(this.#usage, key, usage, KEYS_MAX);
     if (usage.open >= this.#perKey)
       return failure('NODE_AWAY', {
         reason: `the key has ${usage.open} ${this.#clients} connected`,

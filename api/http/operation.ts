@@ -1,7 +1,7 @@
 /** Defines an operation of the HTTP API: its route, schemas, required role and handler. */
 import type { Static, TObject, TSchema } from 'typebox';
 import type { ActorMessage } from '../../actors/index.ts';
-import type { CorrelationId, Json, Result, TraceHeaders } from '../../contracts/index.ts';
+import type { CorrelationId, Failure, Json, Result, TraceHeaders } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { ActorTokens } from './actor-tokens.ts';
 import type { Caller, Role } from './api-keys.ts';
@@ -13,12 +13,27 @@ export const INPUT_BYTES = 16 * 1024 * 1024;
 /** The body limit of a call of an actor: the largest value that it can store, and room for its escapes. */
 export const ACTOR_CALL_BYTES = 4 * 1024 * 1024;
 
+/** Checks a read against the policy and records it in the audit log. Both methods fail with POLICY_DENIED. */
+interface ReadChecks {
+  check(session: Session, operation: string, target: string): Promise<Failure | undefined>;
+  checkCommand(
+    session: Session,
+    command: {
+      readonly route: string;
+      readonly name: string;
+      readonly body: Readonly<Record<string, unknown>> | undefined;
+    },
+  ): Promise<Failure | undefined>;
+}
+
 /** The authenticated caller of one request, and the services that its handler can use. */
 export interface Session {
   readonly caller: Caller;
   readonly node: ControlClient;
   readonly quotas: Quotas;
   readonly dataDir: string;
+  /** Set if reads are audited. The router checks those of operations, and a handler those of its own protocol. */
+  readonly reads?: ReadChecks | undefined;
   /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
   /** The W3C Trace Context of the client that caused this work. */

@@ -137,6 +137,10 @@ export interface AdmittedRequest {
 /** Whether some role may send a request, given as its method and path. */
 export const isListed = (route: string): boolean => Object.hasOwn(ACCESS, route);
 
+/** Whether a request changes something, and so has an operation for the policy. */
+export const isChange = (route: string): boolean =>
+  isListed(route) && ACCESS[route]?.operation !== undefined;
+
 /** Fails with ARGUMENT_INVALID, ROLE_MISSING or PLAN_INVALID. */
 export function admit(
   session: Pick<Session, 'caller' | 'quotas'>,

@@ -52,6 +52,12 @@ export const REMOTE_CONTROL: Operation = operation('sendCommand', {
     if (!checked.ok) return checked;
     const { name } = pathParameters(route, path);
     const pattern = `${method} ${route.path}`;
+    const unread = await request.reads?.checkCommand(request, {
+      route: pattern,
+      name,
+      body: given,
+    });
+    if (unread) return unread;
     if (isWithinTenant(request.caller.role, pattern, given)) {
       const answer = await serveTenantCommand(pattern, { ...request, name, body: { ...given } });
       if (!answer.ok || answer.value instanceof EventData) return answer;

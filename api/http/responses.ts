@@ -177,10 +177,11 @@ function skipBody(response: ServerResponse, { code }: SkeinError): void {
   else response.setHeader('connection', 'close');
 }
 
-/** Sends each string as one server-sent event, with backpressure. */
+/** Sends each string as one server-sent event, with backpressure, for as long as the caller `isAuthorized`. */
 export async function sendEventData(
   response: ServerResponse,
   lines: AsyncIterable<string>,
+  isAuthorized: () => boolean,
 ): Promise<void> {
   response.writeHead(200, {
     'content-type': 'text/event-stream',
@@ -188,6 +189,7 @@ export async function sendEventData(
     'x-accel-buffering': 'no',
   });
   const beat = (): void => {
+    if (!isAuthorized()) return void response.destroy();
     if (!response.writableEnded) response.write(': waiting\n\n');
     heartbeat = realPorts.timers.after(HEARTBEAT_MS, beat);
   };

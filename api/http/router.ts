@@ -185,6 +185,7 @@ export function createRouter(options: RouterOptions): Router {
       node,
       quotas,
       dataDir,
+      reads,
       signal,
       callerTrace,
       subject: session.subject,
@@ -228,7 +229,7 @@ export function createRouter(options: RouterOptions): Router {
     const request = requestOf(operation, session, name, validated, () => {
       isPolicyChecked = true;
     });
-    const unread = reads && (await reads.check(operation, request));
+    const unread = reads && (await reads.checkRequest(operation, request));
     if (unread) return unread;
     const run = () => operation.handle(request as ApiRequest<never, never>);
     const result = await (operation.isCostly ? costly.take(caller.tenant, run) : run());
@@ -251,7 +252,9 @@ export function createRouter(options: RouterOptions): Router {
       if (!validated.ok) return validated;
       const result = await perform(operation, session, name, validated.value);
       if (!result.ok) return result;
-      if (result.value instanceof EventData) return sendEventData(outgoing, result.value.lines);
+      const isAuthorized = (): boolean => authenticate(incoming.headers, auth).ok;
+      if (result.value instanceof EventData)
+        return sendEventData(outgoing, result.value.lines, isAuthorized);
       if (operation.answer !== null) return sendJson(outgoing, operation.status, result.value);
       if (SUBSCRIPTIONS.routes.includes(operation))
         return serveEventStream({ subscriptions, timers }, outgoing, {
@@ -266,7 +269,7 @@ export function createRouter(options: RouterOptions): Router {
       return events.send(outgoing, followed.run, {
         version: followed.version,
         lastEventId: lastEventId.value ?? 0,
-        isAuthorized: () => authenticate(incoming.headers, auth).ok,
+        isAuthorized,
       });
     };
   }
@@ -373,7 +376,7 @@ export function createRouter(options: RouterOptions): Router {
     // The limits release a request when its response closes, which may have happened by now.
     if (signal.aborted) return;
     const callerTrace = callerTraceOf(headers);
-    const session = { caller: caller.value, node, quotas, dataDir, signal, callerTrace };
+    const session = { caller: caller.value, node, quotas, dataDir, reads, signal, callerTrace };
     return serveAuthenticated(response, session, path);
   }
 
@@ -462,7 +465,7 @@ export function createRouter(options: RouterOptions): Router {
     const session = { caller, node, quotas, dataDir, signal: subscriber.signal };
     const checked = requestOf(route, session, id.value, validated.value);
     const allowed =
-      (await reads?.check(route, checked)) ??
+      (await reads?.checkRequest(route, checked)) ??
       (await route.handle(checked as ApiRequest<never, never>));
     if (!allowed.ok) return allowed;
     const target = allowed.value as SubscriptionTarget;

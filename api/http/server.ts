@@ -179,7 +179,12 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   const created = catchTlsError(() =>
     tls
       ? createTlsServer(
-          { ...settings, ...secureContextOf(tls), requestCert: tls.clientCa !== undefined },
+          {
+            ...settings,
+            ...secureContextOf(tls),
+            handshakeTimeout: LIMITS.headersTimeout,
+            requestCert: tls.clientCa !== undefined,
+          },
           router.onRequest,
         )
       : createServer(settings, router.onRequest),
@@ -192,7 +197,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   if (behindProxy) server.keepAliveTimeout = PROXY_KEEP_ALIVE_MS;
   server.on('upgrade', (request, socket, head) => {
     const route = sockets.routeOf(request);
-    if (route) void sockets.upgrade(route, request, socket, head);
+    if (route) sockets.upgrade(route, request, socket, head).catch(() => socket.destroy());
     else webSockets.upgrade(request, socket, head);
   });
   const listenError = await new Promise<Error | undefined>((resolve) => {

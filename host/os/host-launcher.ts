@@ -70,6 +70,8 @@ export interface Confinement {
   readonly landlock: boolean;
   /** Without root, the namespaces are created inside a user namespace. */
   readonly isRoot: boolean;
+  /** `unshare` mounts nothing, because a container forbids that. The host then sees the container's `/proc`. */
+  readonly keepsMounts?: boolean;
   /** A seccomp filter allows only the system calls that a host needs. */
   readonly isFiltered?: boolean;
 }

@@ -37,7 +37,7 @@ export const subjectsCheck: Check = {
       if (first !== undefined)
         return fail(
           `the server denies ${first}`,
-          `Give this node's user publish and subscribe on skein.${cluster}.> and _INBOX.>, and publish on $JS.API.> and $KV.>.`,
+          `Give this node's user publish and subscribe on skein.${cluster}.> and _INBOX.>, and publish on $JS.API.> and $KV.>. The file deploy/nats-permissions.conf has a narrower list.`,
         );
       if (failed !== undefined)
         return fail(

@@ -14,6 +14,7 @@ import {
 } from '../../contracts/index.ts';
 import { PERSON_NAME_MAX, PERSON_ROLES } from '../config-files/login-file.ts';
 import type { AuditEvent } from '../policy/audit-operator.ts';
+import type { TenantAccess } from '../tenants/tenant-record.ts';
 
 /** The SHA-256 of a token, in hex. */
 export const TokenHashSchema = Type.String({ pattern: '^[0-9a-f]{64}$' });
@@ -46,6 +47,8 @@ export interface LoginSession extends SessionGrant {
 
 interface Stored extends LoginSession {
   readonly hash: string;
+  /** When the record of a customer's tenant was created. A node of an earlier release deletes a tenant without its sessions. */
+  readonly tenantSinceMs?: number;
   /** Set for a link, which opens one session and is no credential itself. */
   readonly link?: 'open' | 'used';
 }
@@ -60,15 +63,31 @@ export const isSessionId = (id: string): boolean => id.length === ID_LENGTH;
 const idOf = (hash: string): string => hash.slice(0, ID_LENGTH);
 /** A namespace holds 10,000 values, so there is one for each first digit. No tenant's name starts with `_`. */
 const spaceOf = (id: string): string => `skill/_sessions/_${id[0]}`;
-const withoutSecrets = ({ hash: _, link: __, ...session }: Stored): LoginSession => session;
+const withoutSecrets = ({
+  hash: _,
+  link: __,
+  tenantSinceMs: ___,
+  ...session
+}: Stored): LoginSession => session;
+
+interface SessionsParts {
+  readonly values: KeyValue;
+  readonly clock: Clock;
+  readonly audit: (event: AuditEvent) => Promise<void>;
+  readonly findTenant: (
+    tenant: string,
+  ) => Result<Pick<TenantAccess, 'state' | 'createdAtMs'> | null>;
+}
 
 /** Every method fails if the store does. */
 export class Sessions {
   readonly #values: KeyValue;
   readonly #clock: Clock;
-  readonly #audit: (event: AuditEvent) => Promise<void>;
+  readonly #audit: SessionsParts['audit'];
+  readonly #findTenant: SessionsParts['findTenant'];
 
-  constructor(values: KeyValue, clock: Clock, audit: (event: AuditEvent) => Promise<void>) {
+  constructor({ values, clock, audit, findTenant }: SessionsParts) {
+    this.#findTenant = findTenant;
     this.#values = values;
     this.#clock = clock;
     this.#audit = audit;
@@ -122,7 +141,7 @@ export class Sessions {
     );
   }
 
-  /** Ends the session with this ID, or all sessions and links of the person with this name. Returns the sessions. */
+  /** Ends the session with this ID, or all sessions and links of the person with this name. Returns what it has ended. */
   revoke(wanted: string, by: string): Promise<Result<readonly LoginSession[]>> {
     return resultOf(async () => {
       const entry = /^[0-9a-f]{16}$/.test(wanted)
@@ -166,7 +185,9 @@ export class Sessions {
       createdAtMs,
       expiresAtMs: createdAtMs + expiresInMs,
     };
-    const stored = { ...session, ...more, hash } as Json;
+    const tenant = grant.isHosted ? valueIn(this.#findTenant(grant.tenant)) : null;
+    const stamp = tenant && tenant.state !== 'deleted' && { tenantSinceMs: tenant.createdAtMs };
+    const stored = { ...session, ...more, ...stamp, hash } as Json;
     valueIn(await this.#values.put(spaceOf(hash), session.id, stored, { expiresInMs }));
     return session;
   }
@@ -177,13 +198,20 @@ export class Sessions {
       if (wasStored && !link)
         await this.#audit({ type: 'session.ended', body: { id, name, tenant, by } });
     }
-    return found.filter(({ link }) => !link).map(withoutSecrets);
+    return found.filter(({ link }) => link !== 'used').map(withoutSecrets);
   }
 
   async #read(hash: string): Promise<{ stored: Stored; revision: number } | undefined> {
     const entry = valueIn(await this.#values.get(spaceOf(hash), idOf(hash)));
     const stored = entry?.value as Stored | undefined;
-    return entry && stored?.hash === hash ? { stored, revision: entry.revision } : undefined;
+    const isValid = entry && stored?.hash === hash && !this.#hasLostTenant(stored);
+    return isValid ? { stored, revision: entry.revision } : undefined;
+  }
+
+  #hasLostTenant({ tenant, tenantSinceMs }: Stored): boolean {
+    if (tenantSinceMs === undefined) return false;
+    const now = valueIn(this.#findTenant(tenant));
+    return now?.createdAtMs !== tenantSinceMs || now.state === 'deleting';
   }
 
   /** A listing has no cursor, so one that is full is divided by the next digit. */

@@ -1,7 +1,15 @@
 /** The file that names a gateway's OpenID Connect provider, and maps the claims of people to roles and tenants. */
 import { dirname, resolve } from 'node:path';
 import Type, { type Static } from 'typebox';
-import { checker, closed, failure, type Result, success, timeSpan } from '../../contracts/index.ts';
+import {
+  checker,
+  closed,
+  type Failure,
+  failure,
+  type Result,
+  success,
+  timeSpan,
+} from '../../contracts/index.ts';
 import { readConfigSync } from '../../host/config-file.ts';
 import { readTextFile } from '../../host/index.ts';
 
@@ -70,7 +78,7 @@ const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/;
 /** Fails with FILE_UNREADABLE or CONFIG_INVALID. No error quotes the secret. */
 export function readLoginFile(file: string): Result<LoginSettings> {
   const read = readConfigSync(file, check);
-  if (!read.ok) return read;
+  if (!read.ok) return withoutSecret(read);
   const { clientSecretFile, sessionLifetime, scopes = ['email', 'profile'], ...given } = read.value;
   const sessionMs = timeSpan.read(sessionLifetime ?? '') ?? SESSION_MS.usual;
   const mistake = mistakeIn(read.value, sessionMs);
@@ -88,6 +96,17 @@ export function readLoginFile(file: string): Result<LoginSettings> {
   if (clientSecret !== '') return success({ ...settings, clientSecret });
   const empty = { pointer: '/clientSecretFile', found: 'an empty file', expected: 'the secret' };
   return failure('CONFIG_INVALID', { file, ...empty });
+}
+
+/** An error quotes the value that it has found, and that of a syntax error may be any line. */
+function withoutSecret(failed: Failure): Failure {
+  if (failed.error.code !== 'CONFIG_INVALID') return failed;
+  const details = failed.error.details as { file: string; pointer?: string; expected: string };
+  if (/^\/(?!clientSecret(\/|$))./.test(details.pointer ?? '')) return failed;
+  return failure('CONFIG_INVALID', {
+    ...details,
+    found: 'a mistake, which is not shown because it may be the secret',
+  });
 }
 
 function mistakeIn(

@@ -337,6 +337,10 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ['skein_slots', pool?.busy ?? 0, { state: 'busy' }],
     ['skein_slots', pool ? pool.slots - pool.busy : 0, { state: 'idle' }],
     ['skein_waiting_calls', pool?.waiting ?? 0],
+    [
+      'skein_capacity_wait_seconds',
+      Math.max(parts.work.capacityWaitMs(), pool?.hosts.longestQueuedMs ?? 0) / 1_000,
+    ],
     ...(pool ? hostReadings(pool.hosts) : []),
     ...(parts.affinity ? affinityReadings(parts.affinity.status()) : []),
     ['skein_quarantined_skills', pool?.quarantined.length ?? 0],

@@ -145,6 +145,12 @@ export class NodeWork {
     return all.filter(this.#isActive).sort((a, b) => b.oldestMs - a.oldestMs);
   }
 
+  /** Returns how long the oldest run has waited for the node's capacity. */
+  capacityWaitMs(): number {
+    const waiting = this.#parts.runs().backlogs().filter(this.#isActive);
+    return waiting.reduce((longest, { oldestMs }) => Math.max(longest, oldestMs), 0);
+  }
+
   retries(): readonly FailingRetry[] {
     const all = (this.#parts.actors()?.failingRetries() ?? []).map(
       ({ cause, failures, type, innerType, ...actor }) => ({

@@ -204,12 +204,7 @@ export class NodeTenants {
   forget(tenant: string): Promise<Result<void>> {
     const deleted = (stored?: TenantRecord): TenantRecord =>
       stored && stored.state !== 'deleting' ? stored : { ...newRecord(0), state: 'deleted' };
-    return resultOf(async () => {
-      // A login that was under way may have ended after the deletion began.
-      if (this.#directory.records.get(tenant)?.state === 'deleting')
-        valueIn(await this.#parts.sessions.revokeTenant(tenant));
-      await this.#write(tenant, deleted);
-    });
+    return resultOf(() => this.#write(tenant, deleted));
   }
 
   #apply(tenant: string, change: StorableChange): Promise<void> {

@@ -164,7 +164,7 @@ async function attackFrom(confinement: Confinement): Promise<Seen | undefined> {
  * Probes the tools directly, with the shortest command that has the same requirements as the
  * confinement.
  */
-function isOffered({ enclosure, isNobody, landlock, isRoot }: Confinement): boolean {
+function isOffered({ enclosure, isNobody, landlock, isRoot, keepsMounts }: Confinement): boolean {
   const { bwrap = '', unshare = '', setpriv = '', sh = '' } = tools;
   const works = (...words: string[]) => spawnSync(words[0] ?? '', words.slice(1)).status === 0;
   // The user `nobody` can reach files in owner-only folders only through bind mounts.
@@ -174,15 +174,23 @@ function isOffered({ enclosure, isNobody, landlock, isRoot }: Confinement): bool
     return false;
   if (landlock && !works(setpriv, '--landlock-access', 'fs:make-dir', sh, '-c', 'exit'))
     return false;
-  const apart = ['--net', '--pid', '--fork', '--mount-proc', sh, '-c', 'exit'];
+  const apart = [
+    '--net',
+    '--pid',
+    '--fork',
+    ...(keepsMounts ? [] : ['--mount-proc']),
+    sh,
+    '-c',
+    'exit',
+  ];
   if (enclosure === 'unshare') return works(unshare, ...(isRoot ? [] : ['--user']), ...apart);
   const all = ['--unshare-net', '--unshare-pid', '--ro-bind', '/', '/', '--proc', '/proc'];
   if (enclosure === 'bubblewrap') return works(bwrap, ...all, sh, '-c', 'exit');
   return works(setpriv, '--no-new-privs', sh, '-c', 'exit');
 }
 
-const nameOf = ({ enclosure, isNobody, landlock, isFiltered }: Confinement): string =>
-  `${enclosure}${isNobody ? ', as nobody' : ''}${landlock ? ', landlock' : ''}${isFiltered ? ', filtered' : ''}`;
+const nameOf = ({ enclosure, isNobody, landlock, isFiltered, keepsMounts }: Confinement): string =>
+  `${enclosure}${keepsMounts ? ' without mounts' : ''}${isNobody ? ', as nobody' : ''}${landlock ? ', landlock' : ''}${isFiltered ? ', filtered' : ''}`;
 
 describe('an unconfined program', () => {
   test('reaches the network, other files and other processes', async () => {
@@ -207,9 +215,9 @@ describe.each(confinements.map((confinement) => [nameOf(confinement), confinemen
       if (!seen) return expect(isOffered(confinement)).toBe(false);
       if (confinement.enclosure !== 'none') {
         expect(seen).toMatchObject({ connects: false, signals: 0 });
-        expect(seen.processes).toBeLessThanOrEqual(4);
+        if (!confinement.keepsMounts) expect(seen.processes).toBeLessThanOrEqual(4);
         const ours = readNamespaces();
-        for (const at of NAMESPACES.slice(0, 5).keys())
+        for (const at of NAMESPACES.slice(0, confinement.keepsMounts ? 4 : 5).keys())
           expect(seen.namespaces[at], NAMESPACES[at]).not.toBe(ours[at]);
       }
       if (confinement.enclosure === 'bubblewrap' || confinement.landlock) {

@@ -43,7 +43,7 @@ export interface PodContainer {
 }
 
 interface SecretProjection {
-  readonly secret: {
+  readonly secret?: {
     readonly name: string;
     readonly items: readonly { readonly key: string; readonly path: string }[];
   };
@@ -83,8 +83,19 @@ export function outputOf(program: string, args: readonly string[], input?: strin
 export const lintChart = (values: object): string =>
   outputOf('helm', ['lint', '--strict', CHART, '--values', '-'], JSON.stringify(values));
 
-export function renderChart(values: object, release = 'skein'): readonly Manifest[] {
-  const args = ['template', release, CHART, '--namespace', 'shop', '--values', '-'];
+export function renderChart(
+  values: object,
+  release = 'skein',
+  kubernetes = '1.33.0',
+): readonly Manifest[] {
+  const args = [
+    'template',
+    release,
+    CHART,
+    '--namespace=shop',
+    `--kube-version=${kubernetes}`,
+    '--values=-',
+  ];
   return parseAllDocuments(outputOf('helm', args, JSON.stringify(values))).map((document) => {
     if (document.errors.length > 0) throw document.errors[0];
     return document.toJS();
@@ -152,9 +163,9 @@ export const secretFilesOf = ({ containers: [container], volumes }: Pod): readon
     const { sources = [], defaultMode: mode = 0 } =
       volumes.find((volume) => volume.name === name)?.projected ?? {};
     return sources.flatMap(({ secret }) =>
-      secret.items.map(({ key, path }) => ({
+      (secret?.items ?? []).map(({ key, path }) => ({
         path: join(mountPath, path),
-        secret: secret.name,
+        secret: secret?.name ?? '',
         key,
         mode,
       })),

@@ -76,8 +76,11 @@ export class IdentityProvider {
         pkceCodeVerifier: verifier,
       });
       const claims = tokens.claims() as Claims;
-      // Many providers leave groups or the email address out of the ID token.
-      const isComplete = claimsUsedBy(settings).every((name) => valuesOf(claims, name).length > 0);
+      // Many providers leave groups, the email address or its verification out of the ID token.
+      const used = claimsUsedBy(settings).flatMap((name) =>
+        name === 'email' ? [name, 'email_verified'] : name,
+      );
+      const isComplete = used.every((name) => valuesOf(claims, name).length > 0);
       if (isComplete || !configuration.serverMetadata().userinfo_endpoint) return claims;
       const more = await library.fetchUserInfo(configuration, tokens.access_token, claims.sub);
       return { ...more, ...claims };

@@ -132,9 +132,11 @@ export class LoginRoutes {
       method,
       path,
       handle: async ({ request, readBody }) => {
-        const read = watch.admitLogin(request) ?? (await readBody(LOGINS, BODY_BYTES));
-        const checked = read.ok ? checkBody(read.value, check) : read;
-        const result = checked.ok ? await handle(checked.value as Static<Body>, request) : checked;
+        const result = await watch.admitLogin(request, async () => {
+          const read = await readBody(LOGINS, BODY_BYTES);
+          const checked = read.ok ? checkBody(read.value, check) : read;
+          return checked.ok ? handle(checked.value as Static<Body>, request) : checked;
+        });
         return result.ok ? result : watch.refused(request, result);
       },
     };
@@ -178,6 +180,8 @@ export class LoginRoutes {
     const { issuer, nameClaim, rules, sessionMs: lifetimeMs } = settings.value;
     const claims = await this.#provider.claimsOf(settings.value, body, body.response);
     if (!claims.ok) return claims;
+    const tooOften = this.#parts.watch.admitPerson(claims.value.sub);
+    if (tooOften) return tooOften;
     const name = nameIn(claims.value, nameClaim);
     const access = await this.#choose(accessOf(claims.value, rules), body.tenant);
     if (!access.ok) return access;

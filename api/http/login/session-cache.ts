@@ -18,6 +18,8 @@ import type { Caller } from '../api-keys.ts';
 const VALID_MS = 1_000;
 /** A person must still be able to inspect a node that hangs. */
 const PATIENCE_MS = 1_000;
+/** A session that was not in use may have been revoked long before an outage, so it is not believed during one. */
+const IN_USE_MS = 60_000;
 const SESSIONS_MAX = 50_000;
 
 export const isSessionToken = (credential = ''): boolean =>
@@ -42,14 +44,17 @@ export class SessionCache {
     this.#reads = new RequestCoalescer(ports.timers);
   }
 
-  /** Prepares `callerOf`. While the store is unavailable, a known session stays in effect, and any other fails. */
+  /** Prepares `callerOf`. While the store is unavailable, a session that is in use stays in effect, and any other fails. */
   async load(token: string): Promise<Result<unknown> | undefined> {
     const { clock, timers } = this.#ports;
     const key = hashOfToken(token);
     const known = this.#known.get(key);
-    if (!known) return this.#read(key);
-    if (clock.monotonicMs() - known.atMs >= VALID_MS)
-      await within(timers, PATIENCE_MS, this.#read(key));
+    const ageMs = clock.monotonicMs() - (known?.atMs ?? -Infinity);
+    if (ageMs >= IN_USE_MS) {
+      this.#known.delete(key);
+      return this.#read(key);
+    }
+    if (ageMs >= VALID_MS) await within(timers, PATIENCE_MS, this.#read(key));
     return undefined;
   }
 

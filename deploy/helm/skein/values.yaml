@@ -1,3 +1,4 @@
+# With autoscaling, this is the smallest number.
 replicas: 3
 
 image:
@@ -39,6 +40,14 @@ http:
   # The callback URLs of workflows start with this. Default: https:// and the first of the names.
   # Without either value, a workflow that calls ctx.callback is paused.
   publicUrl: ""
+  # The content of the login file, with which people log in through OpenID Connect. See docs/guides/access.md.
+  login: {}
+  # A Secret with the client secret for that provider.
+  loginSecret: { secretName: "", key: client-secret }
+  # The addresses or ranges of the proxies, if a request passes more than one.
+  trustedProxies: []
+  # Records reads in the audit log, like changes.
+  auditReads: false
 
 # The Service of the HTTP API.
 service:
@@ -52,12 +61,22 @@ clusterDomain: cluster.local
 metrics:
   # This must differ from http.port.
   port: 9464
+  # These two need the Prometheus Operator. The labels are those by which your Prometheus selects them.
+  serviceMonitor: { enabled: false, interval: 15s, labels: {} }
+  # The rules of `skein slo rules`. For other objectives, pass its output with --set-file metrics.rules.text=FILE.
+  rules: { enabled: false, labels: {}, text: "" }
 
 sandbox:
-  # true: each sandbox host gets its own namespaces, file system and system call filter. This needs
-  # the seccomp profile on every Kubernetes node, and support for user namespaces.
-  # false: the pod meets the "restricted" Pod Security Standard, and the sandbox has fewer layers.
+  # The Pod Security level that the namespace enforces: privileged, baseline or restricted. The pods get the
+  # strongest sandbox that it allows. docs/guides/containers.md says what each level loses.
+  podSecurity: privileged
+  # true: sandbox hosts get namespaces of their own. This needs the seccomp profile on every Kubernetes node.
+  # false: the pods use only defaults and meet every level, and hosts share the pod's network.
   namespaces: true
+  # Puts each pod in a user namespace. Turn it off if your container runtime or your volumes do not support that.
+  userNamespaces: true
+  # An AppArmor profile on the Kubernetes nodes that allows mounts. Default: none at the level privileged, and otherwise the runtime's.
+  appArmorProfile: ""
   # Where deploy/seccomp.json is installed, relative to the kubelet's seccomp folder.
   seccompProfile: profiles/skein.json
 
@@ -67,6 +86,27 @@ persistence:
   enabled: true
   size: 20Gi
   storageClass: ""
+
+scaleDown:
+  # Deletes the volume of a surplus pod, and removes its member after an hour. Autoscaling implies this.
+  # Setting replicas to 0 in these values keeps all volumes, but `kubectl scale` does not.
+  cleanUp: false
+
+# Adds pods while work waits for capacity. This needs an adapter that serves the pods' Prometheus metrics as custom metrics.
+autoscaling:
+  enabled: false
+  maxReplicas: 10
+  # How long the oldest waiting run or call of a node may have waited, on average over the nodes.
+  backlogAgeSeconds: 5
+
+networkPolicy:
+  enabled: false
+  # The peers that may reach each port, as in a NetworkPolicy. Default: any.
+  httpFrom: []
+  metricsFrom: []
+  # Egress rules for NATS, the identity provider and whatever your code calls. The pods can always reach each other and DNS.
+  # Default: egress is not restricted.
+  egress: []
 
 termination:
   # The node keeps serving for this long, while proxies stop sending it requests.

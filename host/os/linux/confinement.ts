@@ -48,6 +48,7 @@ export function confinementsOf(
   return [
     ...(bwrap ? ownFiles : []),
     ...(unshare ? allFiles('unshare') : []),
+    ...(unshare ? allFiles('unshare').map((each) => ({ ...each, keepsMounts: true })) : []),
     ...(setpriv ? allFiles('none') : []),
     NO_CONFINEMENT,
   ];
@@ -153,17 +154,16 @@ function foldersAbove(paths: readonly string[]): readonly string[] {
  * The host becomes PID 1 of its namespace, so the kernel kills every process in it when the host or
  * `unshare` exits.
  */
-const unshareArgs = (unshare: string, { isRoot }: Confinement): readonly string[] => [
+const unshareArgs = (unshare: string, { isRoot, keepsMounts }: Confinement): readonly string[] => [
   unshare,
   ...(isRoot ? [] : ['--user', '--map-current-user']),
   '--net',
   '--pid',
   '--ipc',
   '--uts',
-  '--mount',
   '--fork',
   '--kill-child',
-  '--mount-proc',
+  ...(keepsMounts ? [] : ['--mount', '--mount-proc']),
 ];
 
 function privilegeArgs(

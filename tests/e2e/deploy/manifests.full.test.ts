@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 import { buildProgram } from '../../../cli/commands.ts';
 import { TERM_DRAIN_MS } from '../../../cli/shared/local-node.ts';
 import { ERROR_TABLE } from '../../../contracts/index.ts';
+import { METRICS } from '../../../telemetry/metric-table.ts';
 import {
   DEPLOY,
   environmentOf,
@@ -128,6 +129,48 @@ describe.skipIf(!(await isInstalled('helm')))('the Helm chart', () => {
     expect(notesOf({ ...REQUIRED, http }).includes('http.publicUrl')).toBe(url === undefined);
   });
 
+  it('passes the login file and the settings of access, and keeps the client secret in its Secret', () => {
+    const login = { clientId: 'skein', rules: [{ when: {}, role: 'reader' }] };
+    const http = {
+      login,
+      loginSecret: { secretName: 'login' },
+      trustedProxies: ['::1'],
+      auditReads: true,
+    };
+    const manifests = renderChart({ ...REQUIRED, http, scaleDown: { cleanUp: true } });
+    const pod = podOf(manifests);
+    const names = pod.containers[0].env
+      .map(({ name }) => name)
+      .filter((name) => name.startsWith('SKEIN_'));
+    expect(names).toEqual(
+      expect.arrayContaining([
+        'SKEIN_LOGIN_FILE',
+        'SKEIN_TRUSTED_PROXIES',
+        'SKEIN_AUDIT_READS',
+        'SKEIN_KEEP_MEMBERS',
+      ]),
+    );
+    expect(unknownAmong(names)).toEqual([]);
+    const { path } = secretFilesOf(pod).find(({ secret }) => secret === 'login');
+    const { data } = manifests.find(({ kind }) => kind === 'ConfigMap');
+    expect(parse(data['login.yaml'])).toEqual({ ...login, clientSecretFile: path });
+    expect(() => renderChart({ ...REQUIRED, http: { login: { clientSecret: 'x' } } })).toThrow(
+      'http.loginSecret',
+    );
+  });
+
+  it('scales by a metric that nodes have, and leaves the size to the autoscaler', () => {
+    const scaled = (values) =>
+      renderChart({ ...REQUIRED, autoscaling: { enabled: true }, ...values });
+    const specOf = (manifests, kind) => manifests.find((each) => each.kind === kind).spec;
+    expect(METRICS).toHaveProperty(
+      specOf(scaled(), 'HorizontalPodAutoscaler').metrics[0].pods.metric.name,
+    );
+    expect(specOf(scaled(), 'StatefulSet')).not.toHaveProperty('replicas');
+    expect(specOf(scaled({ replicas: 0 }), 'StatefulSet').replicas).toBe(0);
+    expect(() => scaled({ replicas: 11 })).toThrow('maxReplicas');
+  });
+
   it('reads the NATS URLs from a Secret, instead of nats.urls', () => {
     const nats = { ...REQUIRED.nats, urlsSecret: { secretName: 'nats', key: 'urls' } };
     expect(containerWith({ nats }).env.filter(({ name }) => name === 'SKEIN_NATS_URL')).toEqual([
@@ -196,9 +239,14 @@ describe.skipIf(!(await isInstalled('helm')))('the Helm chart', () => {
       ...REQUIRED,
       image: { ...REQUIRED.image, digest: null },
       nats: { ...REQUIRED.nats, urlsSecret: null },
-      http: { publicUrl: null },
+      http: { publicUrl: null, login: null, loginSecret: null, trustedProxies: null },
       service: null,
       clusterDomain: null,
+      sandbox: { podSecurity: null, userNamespaces: null, appArmorProfile: null },
+      metrics: { serviceMonitor: null, rules: null },
+      scaleDown: null,
+      autoscaling: null,
+      networkPolicy: null,
     };
     expect(renderChart(older)).toEqual(renderChart(REQUIRED));
   });

@@ -156,6 +156,14 @@ describe('a session', () => {
     const { token, session } = await world.logIn('ada');
     const { id } = await world.call(token, '/v1/runs', { skill: 'hello', input: { name: 'A' } });
     for (const _ of [1, 2]) await world.call(token, `/v1/runs/${id}/result?waitMs=20000`);
+    const command = (body) =>
+      fetch(`${world.url}/v1/control`, {
+        method: 'POST',
+        headers: { authorization: `Bearer ${token}` },
+        body: JSON.stringify(body),
+      }).then((response) => response.text());
+    await command({ method: 'POST', path: '/v1/queries', body: { kind: 'run', run: id } });
+    await command({ method: 'GET', path: '/v1/status' });
     await world.call(token, '/v1/tenant/keys', { name: 'k' }, { 'skein-tenant': 'tea' });
     const records = (await auditText()).split('\n').filter((line) => line.includes(session.id));
     const count = (...parts) =>
@@ -163,6 +171,8 @@ describe('a session', () => {
     expect(count('session.created', '"subject":"ada"', world.provider.issuer)).toBe(1);
     expect(count('createRun', 'ada@example.com')).toBe(1);
     expect(count('getResult', id, 'ada@example.com')).toBe(1);
+    expect(count('"getRun"', id)).toBe(1);
+    expect(count('/v1/status')).toBe(0);
     expect(count('key.created', `ada@example.com (session ${session.id})`)).toBe(1);
   });
 });

@@ -78,3 +78,17 @@ it.each([
   expect(error).toMatchObject({ code: 'CONFIG_INVALID', message: expect.stringContaining(field) });
   expect(error.message).not.toContain('hush');
 });
+
+it.each(['12345678', '[12345678]', '|12345678', '"12345678', 'a: 12345678'])(
+  'does not quote the secret %s in an error',
+  (secret) => {
+    const file = join(folder, 'login.yaml');
+    writeFileSync(
+      file,
+      `issuer: https://id.example\nclientId: a\nrules: [{ when: {}, role: reader }]\nclientSecret: ${secret}\n`,
+    );
+    const { error } = readLoginFile(file);
+    expect(error.code).toBe('CONFIG_INVALID');
+    expect(JSON.stringify(error)).not.toContain('12345678');
+  },
+);

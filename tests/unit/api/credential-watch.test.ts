@@ -13,6 +13,7 @@ it.each([
   [true, [], '1.1.1.1:4711', '1.1.1.1'],
   [true, [], '[2001:DB8:0::1]:4711', '2001:db8::1'],
   [true, [], 'unknown', '10.0.0.9'],
+  [true, [], '0000:0000:0000:0000:0000:ffff:192.168.100.200%x', '192.168.100.200'],
   [true, [], undefined, '10.0.0.9'],
   [true, ['10.0.0.0/8'], '6.6.6.6, 1.1.1.1, 10.1.1.1', '1.1.1.1'],
   [false, ['10.0.0.9'], '1.1.1.1', '1.1.1.1'],
@@ -102,8 +103,27 @@ it('logs each address once a minute, and at most 60, with the ID of the key and 
 it('limits the logins of an address apart from its refusals', async () => {
   const { watch, refuse } = open();
   for (let count = 0; count < 200; count++) await refuse('6.6.6.6');
-  const admitted = Array.from({ length: 201 }, () => watch.admitLogin(from('6.6.6.6'))?.error.code);
-  expect(admitted.filter(Boolean)).toEqual(['OVERLOADED']);
+  const codes = [];
+  for (let count = 0; count < 201; count++)
+    codes.push((await watch.admitLogin(from('6.6.6.6'), async () => success(1))).error?.code);
+  expect(codes.filter(Boolean)).toEqual(['OVERLOADED']);
+});
+
+it('limits the logins that an address keeps open, and those of one person', async () => {
+  const { watch } = open();
+  const slow = Promise.withResolvers();
+  const logIn = (address) => watch.admitLogin(from(address), async () => success(1));
+  const held = Array.from({ length: 50 }, () =>
+    watch.admitLogin(from('6.6.6.6'), () => slow.promise),
+  );
+  expect(await logIn('6.6.6.6')).toMatchObject({ error: { code: 'OVERLOADED' } });
+  expect(await logIn('1.1.1.1')).toEqual(success(1));
+  slow.resolve(success(1));
+  await Promise.all(held);
+  expect(await logIn('6.6.6.6')).toEqual(success(1));
+
+  const refusals = Array.from({ length: 101 }, () => watch.admitPerson('ada')).filter(Boolean);
+  expect([refusals.length, watch.admitPerson('bob')]).toEqual([1, undefined]);
 });
 
 it('reports the use of a key once in ten minutes', async () => {

@@ -7,7 +7,7 @@ it('keeps a proxy from buffering or closing a response of events that is silent'
   onTestFinished(() => void vi.useRealTimers());
   const response = Object.assign(new PassThrough({ encoding: 'utf8' }), { writeHead: vi.fn() });
   const lines = new PassThrough({ objectMode: true });
-  const sent = sendEventData(response, lines);
+  const sent = sendEventData(response, lines, () => true);
   await vi.advanceTimersByTimeAsync(30_000);
   lines.end('1');
   await sent;
@@ -17,4 +17,21 @@ it('keeps a proxy from buffering or closing a response of events that is silent'
     ': waiting\n\n: waiting\n\ndata: 1\n\n',
     0,
   ]);
+});
+
+it('closes a response of events whose credential has been revoked', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const response = Object.assign(new PassThrough({ encoding: 'utf8' }), { writeHead: vi.fn() });
+  let isAuthorized = true;
+  const lines = new PassThrough({ objectMode: true });
+  const sent = sendEventData(response, lines, () => isAuthorized).catch(() => undefined);
+  await vi.advanceTimersByTimeAsync(15_000);
+  expect(response.destroyed).toBe(false);
+  isAuthorized = false;
+  await vi.advanceTimersByTimeAsync(15_000);
+  expect(response.destroyed).toBe(true);
+  vi.useRealTimers();
+  lines.end();
+  await sent;
 });

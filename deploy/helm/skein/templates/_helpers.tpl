@@ -135,6 +135,22 @@ https://{{ first .Values.http.names }}
 - name: SKEIN_PUBLIC_URL
   value: {{ quote . }}
 {{- end }}
+{{- if .Values.http.login }}
+- name: SKEIN_LOGIN_FILE
+  value: /etc/skein/secrets/login.yaml
+{{- end }}
+{{- with .Values.http.trustedProxies }}
+- name: SKEIN_TRUSTED_PROXIES
+  value: {{ join "," . | quote }}
+{{- end }}
+{{- if .Values.http.auditReads }}
+- name: SKEIN_AUDIT_READS
+  value: "true"
+{{- end }}
+{{- if include "skein.cleansUp" . }}
+- name: SKEIN_KEEP_MEMBERS
+  value: 1h
+{{- end }}
 - name: SKEIN_METRICS_HOST
   value: {{ .Values.bindAddress | quote }}
 - name: SKEIN_METRICS_PORT
@@ -144,15 +160,73 @@ https://{{ first .Values.http.names }}
 {{/* The sources of the projected volume that holds the secrets. */}}
 {{- define "skein.secretSources" -}}
 {{- $_ := required "joinSecret.secretName is empty. Create a Secret with the join secret, and set its name." .Values.joinSecret.secretName -}}
-{{- $files := dict "join-secret" .Values.joinSecret "nats.creds" .Values.nats.credentials "nats-ca.pem" .Values.nats.ca -}}
+{{- $files := dict "join-secret" .Values.joinSecret "nats.creds" .Values.nats.credentials "nats-ca.pem" .Values.nats.ca "login-secret" (.Values.http.loginSecret | default dict) -}}
 {{- range $path, $source := $files }}
 {{- if $source.secretName }}
 - secret:
     name: {{ $source.secretName | quote }}
     items:
-      - key: {{ $source.key | quote }}
+      - key: {{ $source.key | default "client-secret" | quote }}
         path: {{ $path }}
 {{- end }}
+{{- end }}
+{{- if .Values.http.login }}
+- configMap:
+    name: {{ include "skein.name" . }}-login
+{{- end }}
+{{- end -}}
+
+{{/* Not empty if a scale-down removes what its pods leave behind. */}}
+{{- define "skein.cleansUp" -}}
+{{- if or (.Values.scaleDown).cleanUp (.Values.autoscaling).enabled }}yes{{ end -}}
+{{- end -}}
+
+{{/*
+The line that sets the number of pods. An upgrade keeps the number that the autoscaler has chosen, because Kubernetes would take
+a missing one for 1. Without access to a cluster, as in `helm template`, the line is left out, so that no sync undoes the autoscaler's work.
+*/}}
+{{- define "skein.replicas" -}}
+{{- if and (.Values.autoscaling).enabled (gt (int .Values.replicas) 0) -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "skein.name" .) -}}
+replicas: {{ int .spec.replicas | default $.Values.replicas }}
+{{- end -}}
+{{- else -}}
+replicas: {{ .Values.replicas }}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if the pod has a user namespace. */}}
+{{- define "skein.hasUserNamespace" -}}
+{{- if and .Values.sandbox.namespaces (ne (toString .Values.sandbox.userNamespaces) "false") }}yes{{ end -}}
+{{- end -}}
+
+{{/*
+What the node's container needs for the strongest sandbox that the Pod Security level allows. Every level allows a seccomp
+profile, with which hosts get namespaces. Their own files and system call filter also need mounts and an unmasked /proc.
+*/}}
+{{- define "skein.sandboxContext" -}}
+{{- $sandbox := .Values.sandbox -}}
+{{- $level := $sandbox.podSecurity | default "privileged" -}}
+{{- if $sandbox.namespaces -}}
+seccompProfile:
+  type: Localhost
+  localhostProfile: {{ $sandbox.seccompProfile | quote }}
+{{- $isRelaxed := and (eq $level "baseline") (semverCompare ">=1.35.0-0" .Capabilities.KubeVersion.Version) }}
+{{- $isUnmasked := and (include "skein.hasUserNamespace" .) (or (eq $level "privileged") $isRelaxed) }}
+{{- if $isUnmasked }}
+procMount: Unmasked
+{{- end }}
+{{- if $sandbox.appArmorProfile }}
+appArmorProfile:
+  type: Localhost
+  localhostProfile: {{ $sandbox.appArmorProfile | quote }}
+{{- else if and $isUnmasked (eq $level "privileged") }}
+appArmorProfile:
+  type: Unconfined
+{{- end }}
+{{- else -}}
+seccompProfile:
+  type: RuntimeDefault
 {{- end }}
 {{- end -}}
 

@@ -9,11 +9,17 @@ metadata:
   annotations:
     skein/data-format: {{ index .Chart.Annotations "skein/data-format" | quote }}
 spec:
-  replicas: {{ .Values.replicas }}
+  {{- include "skein.replicas" . | nindent 2 }}
   serviceName: {{ include "skein.name" . }}-nodes
   # Nodes may start at the same time. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
   minReadySeconds: 10
+  {{- if include "skein.cleansUp" . }}
+  # A volume holds the cluster's keys. A stop of all nodes is no scale-down.
+  persistentVolumeClaimRetentionPolicy:
+    whenDeleted: Retain
+    whenScaled: {{ ternary "Retain" "Delete" (eq (int .Values.replicas) 0) }}
+  {{- end }}
   selector:
     matchLabels:
       {{- include "skein.selector" . | nindent 6 }}
@@ -28,7 +34,7 @@ spec:
       automountServiceAccountToken: false
       # Service links are variables such as SKEIN_HTTP_PORT, which Skein would read as settings.
       enableServiceLinks: false
-      {{- if .Values.sandbox.namespaces }}
+      {{- if include "skein.hasUserNamespace" . }}
       # Kubernetes unmasks /proc only for a pod in its own user namespace.
       hostUsers: false
       {{- end }}
@@ -119,18 +125,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-            {{- if .Values.sandbox.namespaces }}
-            # The sandbox creates namespaces and mounts a /proc for each host, which the defaults prevent.
-            procMount: Unmasked
-            appArmorProfile:
-              type: Unconfined
-            seccompProfile:
-              type: Localhost
-              localhostProfile: {{ .Values.sandbox.seccompProfile | quote }}
-            {{- else }}
-            seccompProfile:
-              type: RuntimeDefault
-            {{- end }}
+            {{- include "skein.sandboxContext" . | nindent 12 }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:

@@ -51,7 +51,8 @@ async function taskOf(session: Session, report: RunReport): Promise<DetailedTask
 export function runsAsTasks(session: Session): TaskStore {
   const get = async (taskId: string): Promise<DetailedTask | undefined> => {
     if (!/^run-[0-9a-f]{16}$/.test(taskId)) return undefined;
-    const found = await latestRun(session, taskId);
+    const unread = await session.reads?.check(session, 'getResult', taskId);
+    const found = unread ?? (await latestRun(session, taskId));
     // A task keeps its ID when its workflow continues as new.
     if (found.ok) return { ...(await taskOf(session, found.value)), taskId };
     if (found.error.code === 'RUN_NOT_FOUND') return undefined;
