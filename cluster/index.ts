@@ -1,6 +1,9 @@
 /** Cluster formation: joining, membership, key ownership and virtual actors. */
 
 export { isTransfer, receiveText, sendText, type Transfer } from './chunked-transfer.ts';
+export { hasKeyOf, KeyRecords, keyIdOf, type RotationStage } from './data-key/key-record.ts';
+export { FollowedKeys, readKeyRing } from './data-key/key-ring.ts';
+export { readRotationProgress } from './data-key/rotation-leader.ts';
 export { type Credentials, readCredentials, writeCredentials } from './join/admission-file.ts';
 export { type BucketAccess, connectToBucket, connectToExisting } from './join/bucket-connection.ts';
 export type { ClusterJson, ClusterState, SharedBucket } from './join/cluster-file.ts';
@@ -10,6 +13,7 @@ export {
   isInCluster,
   openClusterState,
   readClusterJson,
+  readClusterPlace,
   urlToDial,
   writeClusterJson,
 } from './join/cluster-file.ts';
@@ -46,8 +50,10 @@ export {
   readJoinSecret,
 } from './join/join-secret.ts';
 export { Admission, admissionKeyOf } from './join/join-secret-documents.ts';
+export { type MasterKeySource, useMasterKey } from './join/master-key.ts';
 export { MembershipCheck } from './join/membership-check.ts';
 export { followReport, type MembershipReport } from './join/membership-report.ts';
+export { rewrapKeys } from './join/rewrap-keys.ts';
 export { joinWithSecret, unlock, WRONG_SECRET } from './join/secret-join.ts';
 export { reserveStorage, type StorageSizes } from './join/storage-settings.ts';
 export type { TrustedKeysOptions } from './join/trusted-keys.ts';

@@ -22,7 +22,7 @@ const GROUPS = {
     'store/kv/{shared-key-value,recent-writers}.ts',
   ],
   'cluster-members': [
-    'cluster/{join,membership,partitions}/*.ts',
+    'cluster/{data-key,join,membership,partitions}/*.ts',
     'cluster/member-lists.ts',
     'cluster/placement/candidates.ts',
     // A standalone node reads cluster.json.
@@ -36,7 +36,7 @@ const GROUPS = {
     'runtime/cluster/*.ts',
     '!runtime/cluster/{node-names,node-virtual,open-node-log,witness-actor}.ts',
   ],
-  'store-backup': ['store/backup/*.ts', '!store/backup/last-backup.ts'],
+  'store-backup': ['store/{backup,rotation}/*.ts', '!store/backup/last-backup.ts'],
   operations: [
     'ops/{backup,doctor,groups,members,nuke,validate}/*.ts',
     // An entry point reads its exports when it loads, and `skein` exports `equalNodes`.

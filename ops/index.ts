@@ -38,8 +38,11 @@ export {
   admissionOf,
   type ClusterAccess,
   type ClusterMember,
+  type DataKeyStatus,
+  dataKeyStatus,
   listMembers,
   removeMembers,
+  startKeyRotation,
   withClusterAccess,
 } from './members/index.ts';
 export type { Nuked } from './nuke/index.ts';

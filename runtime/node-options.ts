@@ -33,6 +33,12 @@ export interface ClusterMembership {
   readonly joinSecret?: string;
   /** A file that holds the join secret, instead of `joinSecret`. */
   readonly joinSecretFile?: string;
+  /** Encrypts the cluster's keys in the data directory. It has at least 32 random characters. Further lines are earlier master keys. */
+  readonly masterKey?: string;
+  /** A file that holds the master key, instead of `masterKey`. */
+  readonly masterKeyFile?: string;
+  /** A shell command that prints the master key, instead of `masterKey`. */
+  readonly masterKeyCommand?: string;
   /** How long a member that joined with the secret may be stopped before it is removed. Default: 30 days. */
   readonly keepMembersMs?: number;
   /** The name by which commands and the console show the node. Default with a join secret: the host name. */

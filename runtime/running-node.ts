@@ -56,7 +56,7 @@ import { starting } from './readiness.ts';
 import { acceptNewCode } from './run-aliases.ts';
 import type { ActorRepairs } from './services/actor-repairs.ts';
 import type { NodeActors } from './services/durable-actors.ts';
-import { GatewaySupport, tokenKeyFrom } from './services/gateway-support.ts';
+import { GatewaySupport } from './services/gateway-support.ts';
 import { NodeCode } from './services/node-code.ts';
 import { RegistryCommands } from './services/registry-commands.ts';
 import { runStreams } from './services/run-streams.ts';
@@ -169,8 +169,8 @@ export class RunningNode implements SkeinNode {
     this.tenants = parts.tenants;
     this.sessions = parts.sessions;
     this.credentials = new CredentialRecords(opened.values, this.system.log);
-    const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
-    this.gateway = new GatewaySupport(tokenKey, () => this.actors, this.system, {
+    const secrets = opened.cluster?.keysInUse ?? (() => [opened.secret.seed]);
+    this.gateway = new GatewaySupport(secrets, () => this.actors, this.system, {
       readStream,
       reserveRunId: () => parts.runs.reserveRunId(),
       deliver: (delivery) => parts.workflows.deliveries().deliver(delivery),

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readClusterJson } from '../../cluster/index.ts';
+import { readClusterPlace } from '../../cluster/index.ts';
 import { reasonOf, within } from '../../contracts/index.ts';
 import { NO_FAULTS, pidIn, realPorts, signalProcess } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
@@ -76,7 +76,7 @@ export async function stopFaults(
 
 /** Without a running node the members are unknown. An external NATS suggests that there are more. */
 function unreachedMachines(dataDir: string): readonly FaultsEnded[] {
-  const cluster = readClusterJson(dataDir);
+  const cluster = readClusterPlace(dataDir);
   if (!cluster.ok || cluster.value?.nats === undefined) return [];
   const name = 'nodes on other machines';
   const state = 'were not reached, because no node answers here; repeat this on a running node';

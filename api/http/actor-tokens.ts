@@ -17,7 +17,7 @@ import type { ControlClient } from '../control/client.ts';
 import type { Caller, TokenScope } from './api-keys.ts';
 
 const PREFIX = 'skein_token_';
-/** The key changes when the node joins a cluster, which a gateway in its own process outlives. */
+/** The key changes with the cluster's data key, and when the node joins a cluster, which a gateway in its own process outlives. */
 const KEY_CACHE_MS = 1_000;
 
 /** `id` and `name` identify the API key that created the token, for the policy and the audit log. */
@@ -27,11 +27,14 @@ interface Claims extends TokenScope {
   readonly tenant: TenantId;
 }
 
+/** The first key signs, and all verify. */
+type Keys = readonly [string, ...string[]];
+
 export const isActorToken = (credential: string | undefined): credential is string =>
   credential?.startsWith(PREFIX) === true;
 
-const signatureOf = (key: Buffer, text: string): string =>
-  createHmac('sha256', key).update(text).digest('base64url');
+const signatureOf = (key: string, text: string): string =>
+  createHmac('sha256', Buffer.from(key, 'base64url')).update(text).digest('base64url');
 
 export const tokenExpired = ({ expiresAtMs }: TokenScope): Failure =>
   failure('TOKEN_EXPIRED', { expiredAt: new Date(expiresAtMs).toISOString() });
@@ -40,8 +43,8 @@ export const tokenExpired = ({ expiresAtMs }: TokenScope): Failure =>
 export class ActorTokens {
   readonly #node: Pick<ControlClient, 'get'>;
   readonly #clock: Ports['clock'];
-  #key: Promise<Result<Buffer>> | undefined;
-  #lastKey: Buffer | undefined;
+  #keys: Promise<Result<Keys>> | undefined;
+  #lastKeys: Keys | undefined;
   #validUntilMs = 0;
 
   constructor(node: Pick<ControlClient, 'get'>, clock: Ports['clock']) {
@@ -55,12 +58,12 @@ export class ActorTokens {
     scope: Omit<TokenScope, 'expiresAtMs'>,
     lifetimeMs: number,
   ): Promise<Result<{ readonly token: string; readonly expiresAtMs: number }>> {
-    const key = await this.#signingKey();
-    if (!key.ok) return key;
+    const keys = await this.#currentKeys();
+    if (!keys.ok) return keys;
     const expiresAtMs = Math.floor(this.#clock.wallMs()) + lifetimeMs;
     const claims: Claims = { id, name, tenant, ...scope, expiresAtMs };
     const text = `${PREFIX}${Buffer.from(JSON.stringify(claims)).toString('base64url')}`;
-    return success({ token: `${text}.${signatureOf(key.value, text)}`, expiresAtMs });
+    return success({ token: `${text}.${signatureOf(keys.value[0], text)}`, expiresAtMs });
   }
 
   /** Fails with TOKEN_INVALID or TOKEN_EXPIRED, or as `create` does. No error quotes the token. */
@@ -68,30 +71,33 @@ export class ActorTokens {
     const [, text, signature] = /^([\w-]+)\.([\w-]{43})$/.exec(token) ?? [];
     if (text === undefined || signature === undefined || !isActorToken(text))
       return failure('TOKEN_INVALID', { reason: 'it is malformed' });
-    const key = await this.#signingKey();
-    if (!key.ok) return key;
-    if (!timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(key.value, text))))
-      return failure('TOKEN_INVALID', { reason: 'it was altered, or another cluster created it' });
+    const keys = await this.#currentKeys();
+    if (!keys.ok) return keys;
+    const isSignedWith = (key: string): boolean =>
+      timingSafeEqual(Buffer.from(signature), Buffer.from(signatureOf(key, text)));
+    if (!keys.value.some(isSignedWith))
+      return failure('TOKEN_INVALID', {
+        reason: 'it was altered, or another cluster created it, or the data key has been rotated',
+      });
     const json = Buffer.from(text.slice(PREFIX.length), 'base64url').toString();
     const { id, name, tenant, ...scope } = JSON.parse(json) as Claims;
     if (scope.expiresAtMs <= this.#clock.wallMs()) return tokenExpired(scope);
     return success({ id, name, tenant, role: 'runner', scope });
   }
 
-  #signingKey(): Promise<Result<Buffer>> {
-    if (this.#key && this.#clock.monotonicMs() < this.#validUntilMs) return this.#key;
+  #currentKeys(): Promise<Result<Keys>> {
+    if (this.#keys && this.#clock.monotonicMs() < this.#validUntilMs) return this.#keys;
     this.#validUntilMs = Number.POSITIVE_INFINITY;
-    this.#key = this.#fetchKey().finally(() => {
-      this.#validUntilMs = this.#lastKey ? this.#clock.monotonicMs() + KEY_CACHE_MS : 0;
+    this.#keys = this.#fetchKeys().finally(() => {
+      this.#validUntilMs = this.#lastKeys ? this.#clock.monotonicMs() + KEY_CACHE_MS : 0;
     });
-    return this.#key;
+    return this.#keys;
   }
 
-  async #fetchKey(): Promise<Result<Buffer>> {
-    const fetched = await this.#node.get<string>('/v1/token-key');
-    if (!fetched.ok) return this.#lastKey ? success(this.#lastKey) : fetched;
-    this.#lastKey = Buffer.from(fetched.value, 'base64url');
-    return success(this.#lastKey);
+  async #fetchKeys(): Promise<Result<Keys>> {
+    const fetched = await this.#node.get<Keys>('/v1/token-keys');
+    if (fetched.ok) this.#lastKeys = fetched.value;
+    return this.#lastKeys ? success(this.#lastKeys) : fetched;
   }
 }
 

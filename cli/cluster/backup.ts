@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { readClusterJson } from '../../cluster/index.ts';
+import { readClusterPlace } from '../../cluster/index.ts';
 import {
   failure,
   type Settings,
@@ -58,7 +58,7 @@ export async function backupCommand(target: string, options: BackupOptions): Pro
     valueIn(failure('ARGUMENT_INVALID', { argument: '--store', found: 'nothing', expected }));
   }
   await using objects = options.withBlobs && store ? await openBlobObjects(store) : undefined;
-  const place = valueIn(readClusterJson(data));
+  const place = valueIn(readClusterPlace(data));
   // The data of a managed nats-server is part of the directory.
   const isManaged = place !== undefined && place.nats === undefined;
   const source = isManaged ? undefined : valueIn(await dialCluster(data, options));
@@ -133,7 +133,7 @@ function describe(summary: BackupSummary, hasSecret: boolean): void {
     );
   if (cluster !== null && !hasSecret)
     printLine(
-      "The streams are encrypted. To use them you need the join secret, or a member's cluster.json.",
+      "The streams are encrypted. To use them you need the join secret, or a member's data directory.",
     );
   const flags = [
     cluster !== null && '--nats URL',

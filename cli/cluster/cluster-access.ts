@@ -1,5 +1,5 @@
 /** Connects a command directly to the NATS of a cluster, from its flags and its data directory. */
-import { readClusterJson } from '../../cluster/index.ts';
+import { readClusterPlace } from '../../cluster/index.ts';
 import { failure, type Result, type Settings, success } from '../../contracts/index.ts';
 import { realClock } from '../../host/index.ts';
 import { inspectNodeKey } from '../../runtime/data-directory/index.ts';
@@ -22,7 +22,7 @@ export async function dialCluster(
   flags: NatsFlags,
   managedUrl?: string,
 ): Promise<Result<ClusterAccess | undefined>> {
-  const stored = readClusterJson(dataDir);
+  const stored = readClusterPlace(dataDir);
   if (!stored.ok) return stored;
   const place = stored.value;
   const url = flags.nats ?? place?.nats ?? managedUrl;

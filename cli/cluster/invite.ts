@@ -1,6 +1,6 @@
 /** `skein invite NAME`: creates a token with which one node or group can join this cluster. */
 
-import { invite, readClusterJson, urlToDial } from '../../cluster/index.ts';
+import { invite, readClusterPlace, urlToDial } from '../../cluster/index.ts';
 import { failure, type Result, type Settings } from '../../contracts/index.ts';
 import { NODE_FEATURES } from '../../features/index.ts';
 import { realPorts } from '../../host/index.ts';
@@ -33,7 +33,7 @@ export async function inviteCommand(name: string, options: InviteOptions): Promi
   const key = inspectNodeKey(dataDir);
   if (!key.ok) return reportError(key.error, json);
   const by = key.value ? keyText(nodeKeyOf(key.value.seed).publicKey) : '';
-  const place = readClusterJson(dataDir);
+  const place = readClusterPlace(dataDir);
   const kept = place.ok ? place.value : undefined;
   const { natsCreds = kept?.natsCreds, natsCa = kept?.natsCa } = options;
   const asked = await dialNats({

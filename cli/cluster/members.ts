@@ -3,6 +3,8 @@ import { counted, type Result, type Settings, skeinError, sleep } from '../../co
 import { realTimers } from '../../host/index.ts';
 import {
   type ClusterAccess,
+  type DataKeyStatus,
+  dataKeyStatus,
   listMembers,
   removeMembers,
   withClusterAccess,
@@ -33,13 +35,27 @@ export async function inCluster<T>(
   return withClusterAccess({ ...settingsAmong(options), dataDir, managedNats }, work);
 }
 
+export function describeDataKey(status: DataKeyStatus): string {
+  const { number, id, stage, startedAt, percent, problem } = status;
+  const state = {
+    announced: 'is being passed to the members',
+    active: `is in use, and ${percent}% of the stored messages are done`,
+    finished: `of ${startedAt} encrypts all stored messages`,
+  }[stage];
+  return `Data key ${number} (${id}) ${state}.${problem ? ` The rotation is held up: ${problem}.` : ''}`;
+}
+
 export async function membersCommand(options: MembersOptions): Promise<number> {
-  const members = await inCluster(options, listMembers);
-  if (!members.ok) return reportError(members.error, options.json);
-  if (options.json) printJson({ members: members.value });
+  const found = await inCluster(options, async (access) => ({
+    members: await listMembers(access),
+    dataKey: await dataKeyStatus(access),
+  }));
+  if (!found.ok) return reportError(found.error, options.json);
+  const { members, dataKey } = found.value;
+  if (options.json) printJson(found.value);
   else
     printTable(
-      members.value.map(({ name, id, nodes, isRunning, isDead, admittedBy }) => [
+      members.map(({ name, id, nodes, isRunning, isDead, admittedBy }) => [
         name,
         id,
         String(nodes.length),
@@ -48,6 +64,7 @@ export async function membersCommand(options: MembersOptions): Promise<number> {
       ]),
       { header: ['name', 'id', 'nodes', 'state', 'admitted by'], right: [2] },
     );
+  if (dataKey && !options.json) printLine(`\n${describeDataKey(dataKey)}`);
   return 0;
 }
 

@@ -6,13 +6,24 @@ import { addSettings, timeSpanOrNone } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { RotateOptions } from './join-secret.ts';
 import type { MembersOptions, RemoveOptions } from './members.ts';
+import type { RotateKeyOptions } from './rotate-key.ts';
 
-const ACCESS = ['cluster', 'nats', 'natsCreds', 'natsCa', 'joinSecretFile', 'joinSecret'] as const;
+const ACCESS = [
+  'cluster',
+  'nats',
+  'natsCreds',
+  'natsCa',
+  'joinSecretFile',
+  'joinSecret',
+  'masterKeyFile',
+  'masterKeyCommand',
+  'masterKey',
+] as const;
 const withAccess = (command: CliCommand): CliCommand => addSettings(command, ...ACCESS);
 
 export function addMembershipCommands(program: CliCommand): void {
   const members = program
-    .add('members', "List and remove the cluster's members")
+    .add('members', "List and remove the cluster's members, and replace their data key")
     .helpGroup(HELP_GROUPS.cluster)
     .example('skein members');
   withAccess(members).handle(async (options: MembersOptions) =>
@@ -27,6 +38,14 @@ export function addMembershipCommands(program: CliCommand): void {
     .option('--force', 'evict members even if they are running')
     .handle(async (options: RemoveOptions, names: readonly string[]) =>
       (await import('./members.ts')).removeCommand(names, options),
+    );
+  members
+    .add('rotate-key', "Replace the key that encrypts the cluster's data, while it runs")
+    .example('skein members rotate-key --join-secret-file ./join-secret')
+    .inherits(...ACCESS.map(flagOf))
+    .option('--no-wait', 'return once the rotation has started; `skein members` shows its progress')
+    .handle(async (options: RotateKeyOptions) =>
+      (await import('./rotate-key.ts')).rotateKeyCommand(options),
     );
   const secret = program
     .add('join-secret', 'List, generate and rotate join secrets')

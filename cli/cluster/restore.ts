@@ -1,7 +1,7 @@
 /** `skein restore`: checks a backup, and restores it into an empty NATS, a new data directory and a blob store. */
 
 import { resolve } from 'node:path';
-import { readClusterJson, writeClusterJson } from '../../cluster/index.ts';
+import { readClusterPlace, writeClusterJson } from '../../cluster/index.ts';
 import { failure, type Result, type Settings, success, valueIn } from '../../contracts/index.ts';
 import { realClock } from '../../host/index.ts';
 import {
@@ -115,7 +115,7 @@ function pointAtNats(
   dataDir: string,
   { nats = '', natsCreds, natsCa }: RestoreOptions,
 ): Result<void> {
-  const stored = readClusterJson(dataDir);
+  const stored = readClusterPlace(dataDir);
   if (!stored.ok) return stored;
   if (!stored.value) return success(undefined);
   return writeClusterJson(dataDir, {

@@ -3,6 +3,7 @@
  * immediately.
  */
 import { ControlClient, tryControlSocket } from '../../api/index.ts';
+import { isInCluster, readClusterJson, useMasterKey } from '../../cluster/index.ts';
 import {
   describeExit,
   type Failure,
@@ -10,10 +11,12 @@ import {
   type Result,
   type Settings,
   success,
+  variableOf,
 } from '../../contracts/index.ts';
 import { NODE_FEATURES } from '../../features/index.ts';
 import { realClock } from '../../host/index.ts';
 import {
+  groupDirOf,
   persistentSettingsOf,
   StartAttempt,
   writeLastStart,
@@ -108,6 +111,7 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
   if (!configured.ok) return refuse(configured);
   const checked = await options.precondition?.();
   if (checked?.ok === false) return refuse(checked);
+  if (!isMember && dataDir !== 'memory') await unlockSecrets(groupDirOf(dataDir) ?? dataDir);
   const cluster = isMember ? membershipOf(settings) : undefined;
   const removeHandler = onStopSignal(stop, options.isSupervised ? ['SIGTERM'] : undefined);
   const started = await startNodeWith(
@@ -142,4 +146,14 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     process.exit(1);
   });
   return started;
+}
+
+/** A temporary node on a member's directory needs the cluster's keys for the secrets of skills. Its command has no flags for a master key. */
+async function unlockSecrets(dataDir: string): Promise<void> {
+  if (!isInCluster(dataDir)) return;
+  const names = ['masterKey', 'masterKeyFile', 'masterKeyCommand'] as const;
+  const source = names.map((name) => [name, process.env[variableOf(name)] || undefined]);
+  const unlocked = await useMasterKey(dataDir, Object.fromEntries(source));
+  const place = unlocked.ok ? readClusterJson(dataDir) : unlocked;
+  if (!place.ok) printNote(`warning: the cluster's secrets cannot be used: ${place.error.message}`);
 }

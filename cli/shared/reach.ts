@@ -1,6 +1,6 @@
 /** Reports which nodes of a cluster a change of its configuration has reached. */
 import { join } from 'node:path';
-import { ALL_MEMBERS, isInCluster, readClusterJson } from '../../cluster/index.ts';
+import { ALL_MEMBERS, isInCluster, readClusterPlace } from '../../cluster/index.ts';
 import { counted, printable } from '../../contracts/index.ts';
 import type { NodeReach } from '../../runtime/index.ts';
 import { openMemberList } from '../../transport/index.ts';
@@ -47,7 +47,7 @@ export function printReach(nodes: readonly NodeReach[]): boolean {
 
 /** Whether the directory runs its own NATS and has admitted no other. */
 function isWholeCluster(data: string): boolean {
-  const [place, members] = [readClusterJson(data), openMemberList(join(data, ALL_MEMBERS))];
+  const [place, members] = [readClusterPlace(data), openMemberList(join(data, ALL_MEMBERS))];
   if (!place.ok || !members.ok || place.value?.nats !== undefined) return false;
   return members.value.lines.every(({ kind }) => kind !== 'group');
 }

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { ControlClient, controlSocket } from '../../api/index.ts';
-import { type ClusterJson, readClusterJson, urlToDial } from '../../cluster/index.ts';
+import { type ClusterJson, readClusterPlace, urlToDial } from '../../cluster/index.ts';
 import { failure, isSafeName, type NodeId, printable } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type CheckReport, runDoctor } from '../../ops/index.ts';
@@ -56,7 +56,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
   const hung = await unresponsiveError(dataDir);
   if (hung) return reportError(hung, json);
   const running = await findRunning(dataDir);
-  const place = readClusterJson(dataDir);
+  const place = readClusterPlace(dataDir);
   const kept = place.ok ? place.value : undefined;
   const cluster = options.cluster ?? running?.cluster ?? kept?.cluster ?? 'default';
   if (!isSafeName(cluster) || cluster.includes('.')) {

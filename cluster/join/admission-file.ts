@@ -7,9 +7,11 @@ import { join } from 'node:path';
 import Type from 'typebox';
 import { checker, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
+import { STORED_KEY } from './cluster-file.ts';
 import { secretIdOf } from './cluster-record.ts';
 import type { ClusterKeys } from './join-secret.ts';
 import type { Documents } from './join-secret-documents.ts';
+import { unwrapKey, wrapKey } from './master-key.ts';
 
 const ADMISSION_JSON = 'admission.json';
 const OWNER_ONLY = 0o600;
@@ -24,7 +26,7 @@ const document = Type.Object({ number: Type.Integer(), text: Type.String() });
 const check = checker(
   Type.Object({
     secretId: Type.String(),
-    seed: Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' }),
+    seed: Type.String({ pattern: STORED_KEY }),
     secrets: document,
     roster: document,
   }),
@@ -50,7 +52,7 @@ export function readCredentials(
     if (!checked.ok) return unreadable('the file is damaged');
     const { secretId, seed, secrets, roster } = checked.value;
     if (secretId !== secretIdOf(secret)) return success(undefined);
-    return success({ keys: { secret, seed }, seen: { secrets, roster } });
+    return success({ keys: { secret, seed: unwrapKey(dataDir, seed) }, seen: { secrets, roster } });
   } catch (thrown) {
     // A syntax error would quote the key.
     return unreadable(thrown instanceof SyntaxError ? 'the file is damaged' : reasonOf(thrown));
@@ -60,7 +62,7 @@ export function readCredentials(
 /** Fails with FILE_UNWRITABLE. */
 export function writeCredentials(dataDir: string, { keys, seen }: Credentials): Result<void> {
   const file = join(dataDir, ADMISSION_JSON);
-  const content = { secretId: secretIdOf(keys.secret), seed: keys.seed, ...seen };
+  const content = { secretId: secretIdOf(keys.secret), seed: wrapKey(dataDir, keys.seed), ...seen };
   try {
     writeFileDurably(file, `${JSON.stringify(content, null, 2)}\n`, OWNER_ONLY);
     return success(undefined);

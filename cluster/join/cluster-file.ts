@@ -19,7 +19,12 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { activeFaults, breakableState, faultHit, onFaults } from '../../host/index.ts';
-import { openJetStreamState, SealedValues, writeFileDurably } from '../../store/index.ts';
+import {
+  type DataKeys,
+  openJetStreamState,
+  SealedValues,
+  writeFileDurably,
+} from '../../store/index.ts';
 import { type ClusterOptions, natsAccessOf } from '../../supervisor/index.ts';
 import {
   dialNats,
@@ -30,10 +35,13 @@ import {
   type RefusedPackets,
   withoutPassword,
 } from '../../transport/index.ts';
+import { unwrapKey, wrapKey } from './master-key.ts';
 
 /** The name of the file in the data directory. */
 export const CLUSTER_JSON = 'cluster.json';
 const OWNER_ONLY = 0o600;
+/** Matches a key as a file stores it, with or without a master key. */
+export const STORED_KEY = '^([A-Za-z0-9_-]{43}|wrapped:[A-Za-z0-9_-]+)$';
 
 const ClusterJsonSchema = Type.Object(
   {
@@ -42,8 +50,8 @@ const ClusterJsonSchema = Type.Object(
     nats: Type.Optional(Type.String({ minLength: 1, maxLength: 2_000 })),
     natsCreds: Type.Optional(Type.String({ minLength: 1, maxLength: 4_096 })),
     natsCa: Type.Optional(Type.String({ minLength: 1, maxLength: 4_096 })),
-    /** The 32-byte cluster secret that encrypts the shared state. */
-    secret: Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' }),
+    /** The 32-byte cluster secret that encrypts the shared state until the data key is rotated. */
+    secret: Type.String({ pattern: STORED_KEY }),
     /**
      * The key of the last redeemed invitation, so that restarting with the same one does not redeem
      * it again.
@@ -64,6 +72,20 @@ export const isInCluster = (dataDir: string): boolean => fs.existsSync(join(data
  * FILE_UNREADABLE.
  */
 export function readClusterJson(dataDir: string): Result<ClusterJson | undefined> {
+  const place = readClusterPlace(dataDir);
+  if (!place.ok || !place.value) return place;
+  try {
+    return success({ ...place.value, secret: unwrapKey(dataDir, place.value.secret) });
+  } catch (thrown) {
+    return failure('FILE_UNREADABLE', {
+      file: join(dataDir, CLUSTER_JSON),
+      reason: reasonOf(thrown),
+    });
+  }
+}
+
+/** Is `readClusterJson` for a caller that does not use the secret, which a master key may still encrypt. */
+export function readClusterPlace(dataDir: string): Result<ClusterJson | undefined> {
   const file = join(dataDir, CLUSTER_JSON);
   if (!fs.existsSync(file)) return success(undefined);
   try {
@@ -85,11 +107,14 @@ export function readClusterJson(dataDir: string): Result<ClusterJson | undefined
 export const urlToDial = (shown: string, place: ClusterJson | undefined): string =>
   place?.nats !== undefined && withoutPassword(place.nats) === shown ? place.nats : shown;
 
+const textOf = (dataDir: string, place: ClusterJson): string =>
+  `${JSON.stringify({ ...place, secret: wrapKey(dataDir, place.secret) }, null, 2)}\n`;
+
 /** Writes `cluster.json`. Fails with FILE_UNWRITABLE. */
 export function writeClusterJson(dataDir: string, place: ClusterJson): Result<void> {
   const file = join(dataDir, CLUSTER_JSON);
   try {
-    writeFileDurably(file, `${JSON.stringify(place, null, 2)}\n`, OWNER_ONLY);
+    writeFileDurably(file, textOf(dataDir, place), OWNER_ONLY);
     return success(undefined);
   } catch (thrown) {
     return failure('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) });
@@ -112,7 +137,7 @@ export function ensureClusterJson(
   const own = `${file}.${keyText(random.bytes(8))}`;
   try {
     const place: ClusterJson = { cluster, secret: keyText(newSeed(random)) };
-    fs.writeFileSync(own, `${JSON.stringify(place, null, 2)}\n`, { mode: OWNER_ONLY });
+    fs.writeFileSync(own, textOf(dataDir, place), { mode: OWNER_ONLY });
     fs.linkSync(own, file);
     return success(place);
   } catch (thrown) {
@@ -134,6 +159,7 @@ export interface ClusterState extends SharedState {
 export interface ClusterStateOptions {
   readonly cluster: ClusterOptions;
   readonly secret: Uint8Array;
+  readonly dataKeys?: DataKeys;
   /** The number of JetStream replicas. */
   readonly replicas: number | undefined;
   readonly ports: Ports;
@@ -146,7 +172,7 @@ export interface ClusterStateOptions {
  * individually. Fails with NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
  */
 export async function openClusterState(
-  { cluster, secret, replicas, ports, refused }: ClusterStateOptions,
+  { cluster, secret, dataKeys, replicas, ports, refused }: ClusterStateOptions,
   bucket: SharedBucket,
   log: Log,
 ): Promise<Result<ClusterState>> {
@@ -162,7 +188,9 @@ export async function openClusterState(
     cluster: cluster.name,
     name: BUCKETS[bucket],
     ...(replicas === undefined ? {} : { replicas }),
-    ...(bucket === 'halts' ? {} : { values: new SealedValues({ secret, random, onForeign }) }),
+    ...(bucket === 'halts'
+      ? {}
+      : { values: new SealedValues({ secret, dataKeys, random, onForeign }) }),
   });
   if (!state.ok) {
     await nats.value.close();

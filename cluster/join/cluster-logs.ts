@@ -40,7 +40,7 @@ export async function openLogStreams(
  * secret. Fails with NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
  */
 export async function openClusterLogs(
-  { cluster, secret, replicas, ports, refused }: ClusterStateOptions,
+  { cluster, secret, dataKeys, replicas, ports, refused }: ClusterStateOptions,
   sizes: StorageSizes,
   log: Log,
 ): Promise<Result<ClusterLogs>> {
@@ -48,7 +48,7 @@ export async function openClusterLogs(
   const nats = await dialNats({ ...natsAccessOf(cluster), name, log, isSecond: true });
   if (!nats.ok) return nats;
   const onForeign = (subject: string): void => refused.count('forged', subject);
-  const values = new SealedValues({ secret, random: ports.random, onForeign });
+  const values = new SealedValues({ secret, dataKeys, random: ports.random, onForeign });
   const place = { nats: nats.value, cluster: cluster.name, replicas };
   const budget = { ...place, chosen: chosenLimits(sizes) };
   const first = await applyStorageBudget(budget);

@@ -101,6 +101,25 @@ export class Admission {
     });
   }
 
+  /** Returns the key of a join secret, unless the cluster does not accept that secret. */
+  async slotKeyOf(joinSecret: string): Promise<SlotKey | undefined> {
+    const { ports } = this.#parts;
+    const secrets = await this.secrets();
+    const slotKey = await SlotKey.derive(joinSecret, secrets.salt, ports.random);
+    return slotKey.open(secrets, ports.clock.wallMs()) && slotKey;
+  }
+
+  /** Lets a join secret unlock these data keys. One that has been replaced gets none, because it may have leaked. */
+  async storeDataKeys(slotKey: SlotKey, dataKeys: readonly string[]): Promise<void> {
+    const keys = { ...this.#parts.keys, dataKeys };
+    await this.#changeSecrets(({ salt, slots }) => ({
+      salt,
+      slots: slots.map((slot, at) =>
+        at === 0 && slot.id === slotKey.id ? slotKey.seal(keys, slot.createdMs) : slot,
+      ),
+    }));
+  }
+
   roster(): Promise<readonly MemberLine[]> {
     return this.#changeRoster((lines) => lines);
   }

@@ -30,6 +30,8 @@ export type ClusterKeys = {
   readonly secret: string;
   /** The seed of the admission key, which signs the roster and the list of join secrets. */
   readonly seed: string;
+  /** The keys that have replaced `secret` for the shared state, if any. */
+  readonly dataKeys?: readonly string[];
 };
 
 /** One join secret that a cluster accepts. */

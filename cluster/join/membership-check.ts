@@ -1,4 +1,4 @@
-/** Checks, at startup and from then on, that a data directory belongs to the cluster on its NATS. */
+/** Checks, at startup and from then on, that a data directory belongs to the cluster on its NATS, and has its data key. */
 import {
   BUCKETS,
   cleanupIntervalOf,
@@ -6,18 +6,26 @@ import {
   type Result,
   resultOf,
   type SharedState,
+  sleep,
   success,
   type TimerHandle,
   valueIn,
   within,
 } from '../../contracts/index.ts';
 import { keyText } from '../../transport/index.ts';
+import { KeyHolder, NO_DATA_KEY, type Standing } from '../data-key/key-holder.ts';
 import { fetchList } from '../member-lists.ts';
 import { type Credentials, writeCredentials } from './admission-file.ts';
 import { type BucketAccess, connectToBucket, connectToExisting } from './bucket-connection.ts';
-import { claimCluster, notAMember, OTHER_CLUSTER } from './cluster-record.ts';
+import { claimCluster, notAMember, OTHER_CLUSTER, readClusterRecord } from './cluster-record.ts';
 import { memberListsOf } from './invitation.ts';
-import { type JoinSecretSource, type JoinSecrets, readJoinSecret, SlotKey } from './join-secret.ts';
+import {
+  type ClusterKeys,
+  type JoinSecretSource,
+  type JoinSecrets,
+  readJoinSecret,
+  SlotKey,
+} from './join-secret.ts';
 import { Admission, admissionKeyOf } from './join-secret-documents.ts';
 import type { MembershipReport } from './membership-report.ts';
 import { removeStoppedMembers } from './stopped-members.ts';
@@ -27,6 +35,9 @@ export interface MembershipCheckParts {
   readonly bucket: BucketAccess;
   /** The directory's public key. */
   readonly self: string;
+  readonly keySeed: Uint8Array;
+  /** Whether the directory has joined only now. */
+  readonly isNew: boolean;
   readonly clusterSecret: string;
   /** Set if the directory joined with a join secret. */
   readonly credentials: Credentials | undefined;
@@ -41,10 +52,18 @@ export interface MembershipCheckParts {
   readonly onReport: (report: MembershipReport) => void;
 }
 
+/** What the configured join secret unlocks, or why it does not. */
+interface OpenedSlot {
+  readonly slot?: { readonly key: SlotKey; readonly keys: ClusterKeys };
+  readonly warning?: string;
+}
+
 const CHECK_MS = 2_000;
 const KEEP_MEMBERS_MS = 30 * 86_400_000;
 /** A member starts without JetStream after this long, and is checked once that is back. */
 const START_MS = 5_000;
+/** The member that has admitted a directory passes it the data key with its next check. */
+const KEY_WAITS = 8;
 const REMOVED =
   'it has been removed from the cluster. Start it with the current join secret to add it again';
 const EVICTED =
@@ -56,6 +75,8 @@ const STALE_SECRET =
 export class MembershipCheck {
   readonly #parts: MembershipCheckParts;
   #state: SharedState | undefined;
+  #holder: KeyHolder | undefined;
+  #hasStarted = false;
   #credentials: Credentials | undefined;
   /** The key of the configured join secret, which is slow to derive. */
   #derived: { readonly from: string; readonly key: SlotKey } | undefined;
@@ -63,7 +84,7 @@ export class MembershipCheck {
   #wasListed: boolean;
   #stopped: ReadonlySet<string> = new Set();
   #cleanedAtMs: number;
-  #lastReport = '{}';
+  #lastReport: MembershipReport = {};
   #timer: TimerHandle | undefined;
   #isClosed = false;
 
@@ -77,40 +98,42 @@ export class MembershipCheck {
   /** Fails with NOT_A_MEMBER. */
   async start(): Promise<Result<void>> {
     const { ports, bucket } = this.#parts;
-    const report = await within(ports.timers, START_MS, this.#check());
-    const refusal = report === 'late' ? undefined : report?.refusal;
+    await within(ports.timers, START_MS, this.#check());
+    for (let waits = 0; waits < KEY_WAITS && this.#lastReport.refusal === NO_DATA_KEY; waits++)
+      await sleep(ports.timers, CHECK_MS);
+    this.#hasStarted = true;
+    const { refusal } = this.#lastReport;
     return refusal === undefined ? success(undefined) : notAMember(bucket.cluster, refusal);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
+    await this.#holder?.close();
     await this.#state?.close();
   }
 
   /** While JetStream is unavailable, the last report stands. */
-  async #check(): Promise<MembershipReport | undefined> {
+  async #check(): Promise<void> {
     const judged = await resultOf(() => this.#judge());
-    if (this.#isClosed) {
-      await this.#state?.close();
-      return undefined;
-    }
+    if (this.#isClosed) return this.close();
     this.#timer = this.#parts.ports.timers.after(CHECK_MS, () => void this.#check());
     if (judged.ok) return this.#report(judged.value);
-    if (judged.error.code === 'NOT_A_MEMBER') return this.#report({ refusal: OTHER_CLUSTER });
-    return undefined;
+    const { code, message } = judged.error;
+    if (code === 'NOT_A_MEMBER') this.#report({ refusal: OTHER_CLUSTER });
+    if (code === 'FILE_UNREADABLE' || code === 'FILE_UNWRITABLE')
+      this.#report({ warning: message });
   }
 
-  #report(report: MembershipReport): MembershipReport {
+  #report(report: MembershipReport): void {
     const { bucket, onReport } = this.#parts;
-    const text = JSON.stringify(report);
-    if (text === this.#lastReport) return report;
-    this.#lastReport = text;
     const { refusal, warning } = report;
-    if (refusal) bucket.log.error('node is not a member of its cluster', { reason: refusal });
+    if (refusal === this.#lastReport.refusal && warning === this.#lastReport.warning) return;
+    this.#lastReport = report;
+    if (refusal && (this.#hasStarted || refusal !== NO_DATA_KEY))
+      bucket.log.error('node is not a member of its cluster', { reason: refusal });
     if (warning) bucket.log.warn(warning);
     onReport(report);
-    return report;
   }
 
   async #judge(): Promise<MembershipReport> {
@@ -119,10 +142,19 @@ export class MembershipCheck {
     const state = this.#state;
     if (this.#credentials) return this.#judgeByRoster(state, this.#credentials);
     if (!(await claimCluster(state, clusterSecret, ownsServer))) return { refusal: OTHER_CLUSTER };
-    if (invited === undefined || ownsServer) return {};
-    const isListed = await this.#isListed(state);
+    const isListed = invited === undefined || ownsServer || (await this.#isListed(state));
     this.#wasListed ||= isListed === true;
-    return isListed === false && this.#wasListed ? { refusal: EVICTED } : {};
+    const isMember = isListed !== false || !this.#wasListed;
+    const admissionKey = (await readClusterRecord(state))?.joinSecrets?.by;
+    const { refusal } = await this.#syncKeys(state, { isMember, admissionKey });
+    return { refusal: isMember ? refusal : EVICTED };
+  }
+
+  async #syncKeys(state: SharedState, standing: Omit<Standing, 'mayHaveWritten'>) {
+    this.#holder ??= new KeyHolder({ ...this.#parts, state });
+    const mayHaveWritten = this.#hasStarted || !this.#parts.isNew;
+    const refusal = await this.#holder.sync({ ...standing, mayHaveWritten });
+    return { refusal, keys: this.#holder.keys };
   }
 
   async #judgeByRoster(state: SharedState, { keys, seen }: Credentials): Promise<MembershipReport> {
@@ -135,9 +167,19 @@ export class MembershipCheck {
       const written = writeCredentials(dataDir, this.#credentials);
       if (!written.ok) bucket.log.error('roster could not be saved', { error: written.error });
     }
-    if (!roster.some(({ key }) => key === self)) return { refusal: REMOVED };
-    await this.#removeStopped(state, admission, keyText(admissionKeyOf(keys).publicKey));
-    return { warning: await this.#secretProblem(secrets) };
+    const admissionKey = keyText(admissionKeyOf(keys).publicKey);
+    if (!roster.some(({ key }) => key === self)) {
+      await this.#syncKeys(state, { isMember: false });
+      return { refusal: REMOVED };
+    }
+    const { warning, slot } = await this.#openSlot(secrets);
+    const unlocked = slot?.keys.dataKeys ?? [];
+    const held = await this.#syncKeys(state, { isMember: true, admissionKey, unlocked });
+    if (held.refusal) return { refusal: held.refusal };
+    if (slot && unlocked.length < held.keys.length)
+      await admission.storeDataKeys(slot.key, held.keys);
+    await this.#removeStopped(state, admission, admissionKey);
+    return { warning };
   }
 
   async #removeStopped(members: SharedState, admission: Admission, roster: string): Promise<void> {
@@ -171,15 +213,18 @@ export class MembershipCheck {
   }
 
   /** Reads the file each time, because an orchestrator updates a mounted secret in place. */
-  async #secretProblem(secrets: JoinSecrets): Promise<string | undefined> {
+  async #openSlot(secrets: JoinSecrets): Promise<OpenedSlot> {
     const { source, ports } = this.#parts;
     const configured = readJoinSecret(source);
-    if (!configured.ok) return `the join secret cannot be read: ${configured.error.message}`;
+    if (!configured.ok)
+      return { warning: `the join secret cannot be read: ${configured.error.message}` };
     const from = configured.value;
-    if (from === undefined) return undefined;
+    if (from === undefined) return {};
     if (this.#derived?.from !== from)
       this.#derived = { from, key: await SlotKey.derive(from, secrets.salt, ports.random) };
-    return this.#derived.key.open(secrets, ports.clock.wallMs()) ? undefined : STALE_SECRET;
+    const { key } = this.#derived;
+    const keys = key.open(secrets, ports.clock.wallMs());
+    return keys ? { slot: { key, keys } } : { warning: STALE_SECRET };
   }
 
   /**

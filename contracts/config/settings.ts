@@ -588,6 +588,26 @@ const SETTINGS = {
     'the join secret itself; set the variable instead of the flag, which other users can see',
     { isSecret: true },
   ),
+  masterKeyFile: setting(
+    'cluster',
+    '--master-key-file <file>',
+    file,
+    "file with a key that encrypts the cluster's keys in the data directory; keep it on another volume",
+  ),
+  masterKeyCommand: setting(
+    'cluster',
+    '--master-key-command <command>',
+    textLike('^[^\\0]{1,8192}$', 'a shell command'),
+    'shell command that prints the master key at each start, such as a call of your key service',
+    { isSecret: true },
+  ),
+  masterKey: setting(
+    'cluster',
+    '--master-key <key>',
+    textLike('^[^\\0]{1,8192}$', 'a master key'),
+    'the master key itself; set the variable instead of the flag, which other users can see',
+    { isSecret: true },
+  ),
   shareDevice: setting(
     'cluster',
     '--share-device',

@@ -8,7 +8,7 @@
 import { constants, existsSync } from 'node:fs';
 import { copyFile, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, relative } from 'node:path';
-import { CLUSTER_JSON, readClusterJson } from '../../cluster/index.ts';
+import { CLUSTER_JSON, readClusterPlace } from '../../cluster/index.ts';
 import {
   failure,
   omitStoreCredentials,
@@ -200,7 +200,7 @@ export async function withoutCredentials(file: string): Promise<Buffer | undefin
     // It is edited as text, so that a damaged file is still copied, and still without them.
     return Buffer.from(text.replace(/(?<="store"\s*:\s*")(?:[^"\\]|\\.)*/g, omitStoreCredentials));
   }
-  const read = basename(file) === CLUSTER_JSON ? readClusterJson(dirname(file)) : undefined;
+  const read = basename(file) === CLUSTER_JSON ? readClusterPlace(dirname(file)) : undefined;
   if (!read?.ok || !read.value?.nats?.includes('@')) return undefined;
   const place = { ...read.value, nats: withoutUserInfo(read.value.nats) };
   return Buffer.from(`${JSON.stringify(place, null, 2)}\n`);

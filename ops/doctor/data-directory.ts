@@ -11,7 +11,7 @@ import { type Check, fail, ok, warn } from './check.ts';
 const FREE_BYTES_MIN = 64 * 1024 * 1024;
 const FREE_BYTES_WANTED = 1024 * 1024 * 1024;
 const OTHERS = 0o077;
-const SECRETS = ['node.key', 'cluster.json', 'admission.json'] as const;
+const SECRETS = ['node.key', 'cluster.json', 'admission.json', 'data-keys.json'] as const;
 
 export const dataDirectoryCheck: Check = {
   layer: 'data directory',

@@ -1,6 +1,6 @@
 /** Checks the connection to NATS: reachability, TLS, credentials and the payload limit. */
 
-import { readClusterJson } from '../../cluster/index.ts';
+import { readClusterPlace } from '../../cluster/index.ts';
 import { type SkeinError, success } from '../../contracts/index.ts';
 import { readGreeting } from '../../host/index.ts';
 import {
@@ -53,7 +53,7 @@ async function greet(context: DoctorContext, url: string): Promise<Finding> {
   const greeting = await readGreeting({ host, port: Number(port || DEFAULT_PORT) });
   if (!greeting.ok) {
     const { reason } = greeting.error.details as { readonly reason: string };
-    const place = readClusterJson(context.dataDir);
+    const place = readClusterPlace(context.dataDir);
     const isJoined =
       place.ok && place.value?.invitation && place.value.nats === context.access?.url;
     return fail(

@@ -1,7 +1,7 @@
 /** Converts the data directory of a single node into that of a group. */
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { readClusterJson } from '../../cluster/index.ts';
+import { readClusterPlace } from '../../cluster/index.ts';
 import { DATA_FORMAT, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import {
   makeDataDir,
@@ -30,7 +30,7 @@ export function makeFirstOfGroup(
   dataDir: string,
   names: readonly string[],
 ): Result<string | undefined> {
-  const [last, place] = [readLastStart(dataDir), readClusterJson(dataDir)];
+  const [last, place] = [readLastStart(dataDir), readClusterPlace(dataDir)];
   if (!last.ok) return last;
   if (!place.ok) return place;
   const [first] = names;

@@ -291,7 +291,7 @@ function starterOf({
   atWork,
   readsStderr,
 }: StarterParts): (node: NodeSettings) => ProcessHandle {
-  const { cluster, access, members } = way;
+  const { cluster, access, members, masterKey } = way;
   const shared: Settings = {
     // The first three also apply to a node that a program restarts with its own settings.
     signers: settings.signers ?? join(dataDir, SIGNERS_FILE),
@@ -299,6 +299,7 @@ function starterOf({
     log: settings.log ?? LOG_LEVEL,
     cluster,
     memberKeys: members.file,
+    masterKey,
     nats: access.url,
     natsCreds: access.credsFile,
     natsCa: access.caFile,

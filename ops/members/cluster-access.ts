@@ -9,12 +9,17 @@ import {
   type ClusterJson,
   type Credentials,
   connectToExisting,
+  hasKeyOf,
+  KeyRecords,
+  type MasterKeySource,
   notAMember,
   readClusterJson,
   readClusterRecord,
   readCredentials,
   readJoinSecret,
+  readKeyRing,
   unlock,
+  useMasterKey,
   WRONG_SECRET,
 } from '../../cluster/index.ts';
 import {
@@ -33,9 +38,10 @@ import { keyText, nodeKeyOf } from '../../transport/index.ts';
 
 export interface ClusterAccessOptions
   extends Pick<
-    Settings,
-    'cluster' | 'nats' | 'natsCreds' | 'natsCa' | 'joinSecret' | 'joinSecretFile'
-  > {
+      Settings,
+      'cluster' | 'nats' | 'natsCreds' | 'natsCa' | 'joinSecret' | 'joinSecretFile'
+    >,
+    MasterKeySource {
   readonly dataDir: string;
   /** The URL of the nats-server that the directory's running node or group manages. */
   readonly managedNats?: string | undefined;
@@ -51,6 +57,11 @@ export interface ClusterAccess {
   readonly admissionKey: string | undefined;
   /** Undefined without the join secret or the directory of a member that joined with it. */
   readonly admission: Admission | undefined;
+  readonly joinSecret: string | undefined;
+  /** Undefined without the join secret or a member's directory. */
+  readonly clusterSecret: string | undefined;
+  /** The keys that have replaced the cluster secret. Undefined if the command lacks the newest. */
+  readonly dataKeys: readonly string[] | undefined;
 }
 
 /** Runs `work`, which may throw a SkeinException. Fails with that, or a NATS or file error. */
@@ -60,6 +71,7 @@ export function withClusterAccess<T>(
 ): Promise<Result<T>> {
   return resultOf(async () => {
     const { dataDir } = options;
+    valueIn(await useMasterKey(dataDir, options));
     const found = valueIn(readClusterJson(dataDir));
     const cluster = options.cluster ?? found?.cluster ?? 'default';
     const stored = found?.cluster === cluster ? found : undefined;
@@ -77,7 +89,18 @@ export function withClusterAccess<T>(
       const credentials =
         valueIn(readCredentials(dataDir, stored?.secret)) ??
         (await credentialsBySecret(options, cluster, state));
+      const clusterSecret = credentials?.keys.secret ?? stored?.secret;
+      const dataKeys =
+        clusterSecret === undefined
+          ? undefined
+          : await currentDataKeys(options, { cluster, state, clusterSecret, keySeed });
+      const keys = credentials && { ...credentials.keys, ...(dataKeys?.length && { dataKeys }) };
       return await work({
+        get joinSecret() {
+          return valueIn(readJoinSecret(options));
+        },
+        clusterSecret,
+        dataKeys,
         bucket,
         state,
         local: keySeed && { dataDir, key: keyText(nodeKeyOf(keySeed).publicKey) },
@@ -85,7 +108,7 @@ export function withClusterAccess<T>(
           ? keyText(admissionKeyOf(credentials.keys).publicKey)
           : record?.joinSecrets?.by,
         admission:
-          credentials && new Admission({ cluster, state, ...credentials, ports: realPorts }),
+          keys && new Admission({ cluster, state, keys, seen: credentials.seen, ports: realPorts }),
       });
     } finally {
       await state.close();
@@ -116,6 +139,28 @@ async function credentialsBySecret(
   if (joinSecret === undefined || !record?.joinSecrets) return undefined;
   const credentials = await unlock(cluster, record, joinSecret, realPorts);
   return credentials ?? valueIn(notAMember(cluster, WRONG_SECRET));
+}
+
+interface KeySources {
+  readonly cluster: string;
+  readonly state: SharedState;
+  readonly clusterSecret: string;
+  readonly keySeed: Uint8Array | undefined;
+}
+
+/** The directory lacks the newest key if its node was stopped during the rotation. */
+async function currentDataKeys(
+  options: ClusterAccessOptions,
+  { cluster, state, clusterSecret, keySeed }: KeySources,
+): Promise<readonly string[] | undefined> {
+  const { keys } = valueIn(readKeyRing(options.dataDir, clusterSecret));
+  const records = new KeyRecords(state, clusterSecret, realPorts.random);
+  const { record } = await records.read();
+  if (!record || hasKeyOf(record, keys)) return keys;
+  const found =
+    (keySeed && (await records.open(record, keySeed))) ??
+    (await credentialsBySecret(options, cluster, state))?.keys.dataKeys;
+  return found && hasKeyOf(record, found) ? found : undefined;
 }
 
 /** @throws SkeinException with ARGUMENT_INVALID if the command may not change the admission */

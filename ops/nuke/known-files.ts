@@ -126,6 +126,7 @@ export const DATA_DIRECTORY: readonly ManifestEntry[] = [
   file(/^(revoked-keys|api-keys\.lock)$/, 'API keys'),
   file(/^cluster-config\.json(\.partial)?$/, 'configuration'),
   file(/^cluster\.json(\..+)?$/, 'cluster'),
+  file(/^data-keys\.json(\.partial)?$/, 'cluster'),
   file(/^admission\.json(\.partial)?$/, 'cluster'),
   file(/^\.gitignore$/, 'data directory', IGNORE_TEXT),
   file(/^member-keys(\.partial)?$/, 'members', OWN_HEAD, FORMER_OWN_HEAD),

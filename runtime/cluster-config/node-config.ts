@@ -3,7 +3,7 @@
  * the result, and serves the commands that change the configuration.
  */
 import { dirname } from 'node:path';
-import { isInCluster, readClusterJson } from '../../cluster/index.ts';
+import { isInCluster, readClusterPlace } from '../../cluster/index.ts';
 import {
   failure,
   type Journal,
@@ -475,6 +475,6 @@ export class NodeConfig implements ConfigControl {
 
 function roleIn(cluster: Cluster | undefined): ConfigRole {
   if (!cluster) return 'standalone';
-  const joined = readClusterJson(dirname(cluster.options.memberKeysFile));
+  const joined = readClusterPlace(dirname(cluster.options.memberKeysFile));
   return joined.ok && joined.value?.invitation === undefined ? 'member' : 'guest';
 }

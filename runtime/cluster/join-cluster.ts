@@ -16,15 +16,19 @@ import {
   type JoinSecretSource,
   joinSecretFlagOf,
   listTrustedKeys,
+  type MasterKeySource,
   MembershipCheck,
   OWN_LIST,
   readClusterJson,
+  readClusterPlace,
   readCredentials,
   readInvitation,
   readJoinSecret,
   reserveStorage,
+  rewrapKeys,
   startEmbeddedNats,
   ticketOf,
+  useMasterKey,
   writeClusterJson,
 } from '../../cluster/index.ts';
 import {
@@ -61,7 +65,7 @@ import { checkReplicas, tryReplicas } from './check-replicas.ts';
 import { type Contact, foundCluster, presentJoinSecret } from './first-contact.ts';
 import { agreeOnSecret } from './trusted-secret.ts';
 
-export interface JoinOptions extends JoinSecretSource, EmbeddedNatsOptions {
+export interface JoinOptions extends JoinSecretSource, MasterKeySource, EmbeddedNatsOptions {
   readonly readGuard: ReadJoinGuard;
   readonly dataDir: string;
   /**
@@ -103,6 +107,8 @@ export interface JoinedCluster {
   /** The embedded server. Undefined when NATS is external. */
   readonly server: NatsServer | undefined;
   readonly members: ClusterMembers;
+  /** The nodes of a group need it too, and may be unable to obtain it. */
+  readonly masterKey: string | undefined;
   readonly close: () => Promise<void>;
 }
 
@@ -121,8 +127,18 @@ export const memberEntryOf = (
  */
 export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<JoinedCluster>> {
   const { dataDir } = options;
+  const masterKey = await useMasterKey(dataDir, options);
+  if (!masterKey.ok) return masterKey;
+  if (masterKey.value !== undefined && options.trustedKeys)
+    return failure('ARGUMENT_INVALID', {
+      argument: 'master key',
+      found: 'one together with trustedKeys, with which node.key alone unlocks the cluster secret',
+      expected: 'a join secret or an invitation',
+    });
   const plan = planJoin(options);
   if (!plan.ok) return plan;
+  const wrapped = masterKey.value === undefined ? undefined : rewrapKeys(dataDir);
+  if (wrapped?.ok === false) return wrapped;
   const createdFiles = [CLUSTER_JSON, ALL_MEMBERS, OWN_LIST].filter(
     (file) => !fs.existsSync(join(dataDir, file)),
   );
@@ -131,7 +147,7 @@ export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<
     for (const each of attempt.opened.toReversed()) await each.close();
   };
   const joined = await resultOf(() => carryOut(options, plan.value, attempt));
-  if (joined.ok) return success({ ...joined.value, close });
+  if (joined.ok) return success({ ...joined.value, masterKey: masterKey.value, close });
   await close();
   // Otherwise a later start without the invitation would create a new cluster with the same name.
   if (!attempt.hasEntered)
@@ -198,7 +214,8 @@ function planJoin(options: JoinOptions): Result<JoinPlan> {
   if (!joinSecret.ok) return joinSecret;
   const invitation = options.join === undefined ? success(undefined) : readInvitation(options.join);
   if (!invitation.ok) return invitation;
-  const stored = readStoredCluster(dataDir);
+  const files = readStoredCluster(dataDir);
+  const stored = files.ok ? readClusterJson(dataDir) : files;
   if (!stored.ok) return stored;
   const named = chooseClusterName(options, invitation.value, stored.value);
   if (!named.ok) return named;
@@ -239,7 +256,7 @@ async function carryOut(
   options: JoinOptions,
   plan: JoinPlan,
   attempt: Attempt,
-): Promise<Omit<JoinedCluster, 'close'>> {
+): Promise<Omit<JoinedCluster, 'close' | 'masterKey'>> {
   const { dataDir, keySeed, replicas, nodes, trustedKeys, readGuard, log } = options;
   const { cluster, stored, invitation, external, isMigrating } = plan;
   const kept = await obtainClusterSecret(options, plan, attempt);
@@ -274,6 +291,8 @@ async function carryOut(
     const isNewlyInvited = place.invitation !== stored?.invitation;
     const check = new MembershipCheck({
       ...contactOf(options, cluster, access),
+      keySeed,
+      isNew: !stored,
       clusterSecret: place.secret,
       credentials,
       source: { joinSecret: options.joinSecret, joinSecretFile: options.joinSecretFile },
@@ -357,7 +376,7 @@ async function startServer(
  * missing, because the node would otherwise silently start without it.
  */
 export function readStoredCluster(dataDir: string): Result<ClusterJson | undefined> {
-  const settings = readClusterJson(dataDir);
+  const settings = readClusterPlace(dataDir);
   if (!settings.ok || !fs.existsSync(join(dataDir, ALL_MEMBERS))) return settings;
   const missing = [CLUSTER_JSON, OWN_LIST].find((name) => !fs.existsSync(join(dataDir, name)));
   if (missing === undefined) return settings;

@@ -13,11 +13,14 @@ import type {
 } from '../../cluster/index.ts';
 import {
   ensureClusterJson,
+  FollowedKeys,
   followReport,
   Incarnation,
   openClusterLogs,
   openClusterState,
+  readKeyRing,
   type SharedBucket,
+  useMasterKey,
 } from '../../cluster/index.ts';
 import {
   type ClusterLogs,
@@ -72,7 +75,6 @@ import {
   writeNodeKey,
 } from '../data-directory/index.ts';
 import type { ClusterMembership, NodeOptions } from '../node-options.ts';
-import { tokenKeyFrom } from '../services/gateway-support.ts';
 import { checkStorageSizes } from './check-storage-sizes.ts';
 import { joinOrCreateCluster, memberEntryOf } from './join-cluster.ts';
 import type { DelegationStatus } from './node-delegation.ts';
@@ -119,8 +121,8 @@ export interface Cluster {
   readonly slowConsumers?: (() => SlowConsumerCount) | undefined;
   /** Starts to adjust and report the replicas of the cluster's streams. */
   readonly monitorReplicas?: () => ReplicaMonitor;
-  /** The key that signs actor tokens. It is the same on all members. */
-  readonly tokenKey?: Uint8Array;
+  /** Returns the current data key, followed by any other that a rotation in progress still involves. */
+  readonly keysInUse?: () => readonly Uint8Array[];
   /** Returns what the last check of the node's membership has found. */
   readonly membership?: () => MembershipReport;
   /** Returns whether another process has started with this node's key. */
@@ -200,6 +202,8 @@ export async function openCluster(
     openAsNextIncarnation(options, dataDir, { replicas, sizes, reliesOnReplicas }, log);
   if (memberKeysFile !== undefined) {
     const { name = 'default', natsUrl = '' } = cluster;
+    const unlocked = await useMasterKey(dirname(memberKeysFile), cluster);
+    if (!unlocked.ok) return unlocked;
     const shared = await openShared({
       ...facts,
       name,
@@ -232,6 +236,9 @@ export async function openCluster(
     joinSecret: cluster.joinSecret,
     keepMembersMs: cluster.keepMembersMs,
     joinSecretFile: cluster.joinSecretFile,
+    masterKey: cluster.masterKey,
+    masterKeyFile: cluster.masterKeyFile,
+    masterKeyCommand: cluster.masterKeyCommand,
     replicas,
     ...sizes,
     natsSync: cluster.natsSync,
@@ -323,9 +330,12 @@ function openSharedParts(
   const place = ensureClusterJson(dirname(memberKeysFile), name, realPorts.random);
   if (!place.ok) return place;
   const secret = Buffer.from(place.value.secret, 'base64url');
+  const ring = readKeyRing(dirname(memberKeysFile), place.value.secret);
+  if (!ring.ok) return ring;
+  const dataKeys = new FollowedKeys(dirname(memberKeysFile), place.value.secret, realPorts.clock);
   const what = 'shared state entries not written by a member';
   const refused = new RefusedPackets({ timers: realPorts.timers, log, what });
-  const shared = { cluster: options, secret, replicas, ports: realPorts, refused };
+  const shared = { cluster: options, secret, dataKeys, replicas, ports: realPorts, refused };
   const members = new MemberKeys(memberKeysFile);
   const id = createHmac('sha256', secret).update(`cluster id ${name}`).digest('hex');
   const guard = new StorageGuard({ cluster: options, clusterId: id, dataDir, replicas, log });
@@ -349,7 +359,7 @@ function openSharedParts(
         isBehind,
       ),
     book: new KnownKeys(members),
-    tokenKey: tokenKeyFrom(secret),
+    keysInUse: () => dataKeys.list({ inUse: true }),
     operatorOf: (node) => members.operatorOf(node),
     nameOf: (node) => members.nameOf(node),
     nodes: () => members.nodes(),
@@ -370,7 +380,9 @@ function openSharedParts(
         await state.value.close();
         return objects;
       }
-      const kept = store ? blobStoreObjects(store, secret, objects.value) : objects.value;
+      const kept = store
+        ? blobStoreObjects(store, () => dataKeys.list(), objects.value)
+        : objects.value;
       return success({ state: state.value, objects: kept });
     },
     refused: () => refused.totals(),

@@ -8,6 +8,7 @@ import type { TrustedKeysOptions } from '../../cluster/index.ts';
 import {
   type ClusterJson,
   claimCluster,
+  KeyRecords,
   readClusterJson,
   readClusterRecord,
   secretIdOf,
@@ -152,6 +153,8 @@ class Agreement {
 
   async #hasData(members: SharedState, secret: string): Promise<boolean> {
     if (valueIn(await isClaimedWith(members, Buffer.from(secret, 'base64url')))) return true;
+    // After a rotation, the secret itself opens none of the data.
+    if ((await new KeyRecords(members, secret, realPorts.random).read()).record) return true;
     const streams = streamExports(this.#nats);
     for (const bucket of DATA_BUCKETS) {
       // A bucket of format 1 is not encrypted, and cannot be opened until the migration has replaced it.

@@ -27,14 +27,24 @@ export async function deleteMessages(
   stream: string,
   sequences: readonly number[],
 ): Promise<void> {
-  const deleteOne = (sequence: number): Promise<unknown> =>
-    jsm.streams.deleteMessage(stream, sequence, false).catch((thrown: unknown) => {
-      if (!isAlreadyDeleted(thrown)) throw thrown;
-    });
+  const deleteOne = (sequence: number): Promise<unknown> => deleteIfPresent(jsm, stream, sequence);
   for (let at = 0; at < sequences.length; at += DELETES_AT_ONCE)
     await Promise.all(sequences.slice(at, at + DELETES_AT_ONCE).map(deleteOne));
 }
 
+/**
+ * Returns false if the message was already deleted.
+ * @throws the error of the NATS client.
+ */
+export const deleteIfPresent = (
+  jsm: JetStreamManager,
+  stream: string,
+  sequence: number,
+): Promise<boolean> =>
+  jsm.streams
+    .deleteMessage(stream, sequence, false)
+    .catch((thrown: unknown) => (isAlreadyDeleted(thrown) ? false : Promise.reject(thrown)));
+
 const isAlreadyDeleted = (thrown: unknown): boolean =>
   isApiError(thrown, SEQUENCE_NOT_FOUND) ||
-  (isApiError(thrown, DELETE_FAILED) && /no message found/.test(String(thrown)));
+  (isApiError(thrown, DELETE_FAILED) && /no message found|message not found/.test(String(thrown)));

@@ -81,7 +81,7 @@ async function ensureLogStream(jsm: JetStreamManager, options: JetStreamLogOptio
 function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogStore {
   const { nats, values } = options;
   const { stream, subjectPrefix } = logStreamOf(options.cluster, options.name);
-  const records = new SequencedStream(jsm, stream);
+  const records = new SequencedStream(jsm, stream, () => values?.isRotated === true);
 
   const call = async <T>(
     operation: string,
@@ -127,14 +127,18 @@ function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogS
       call('read', log, async (subject) => recordOf(await records.next(subject, after))),
     trim: (log, sequence) =>
       call('trim', log, async (filter) => {
-        const before = await records.positionOf(filter, sequence);
-        // The server reads a sequence of 0 or 1 as "all records".
-        if (before <= 1) return success(undefined);
-        await protectLaggingReplicas(nats.connection, jsm, { stream, subject: filter });
-        if (await isPurgeSafe(nats.connection))
-          await jsm.streams.purge(stream, { filter, seq: before });
-        else await deleteMessages(jsm, stream, await sequencesBefore(filter, before));
-        return success(undefined);
+        for (let purged = 1; ;) {
+          const before = await records.positionOf(filter, sequence);
+          // The server reads a sequence of 0 or 1 as "all records".
+          if (before <= purged) return success(undefined);
+          await protectLaggingReplicas(nats.connection, jsm, { stream, subject: filter });
+          if (await isPurgeSafe(nats.connection))
+            await jsm.streams.purge(stream, { filter, seq: before });
+          else await deleteMessages(jsm, stream, await sequencesBefore(filter, before));
+          // A key rotation may have copied some of the records meanwhile.
+          if (!values?.isRotated) return success(undefined);
+          purged = before;
+        }
       }),
     remove: (log, sequence) =>
       call('remove', log, async (subject) => {

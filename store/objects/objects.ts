@@ -33,21 +33,32 @@ export function memoryObjects(): Objects {
 }
 
 /**
- * Stores objects in the blob store, encrypted with the cluster secret. A name is the hash of its
+ * Stores objects in the blob store, encrypted with the cluster's data key. A name is the hash of its
  * object. `before` holds the objects written before the blob store was configured.
+ * @param secrets returns the key for new objects, followed by the others
  */
-export function blobStoreObjects(store: BlobStore, secret: Uint8Array, before: Objects): Objects {
+export function blobStoreObjects(
+  store: BlobStore,
+  secrets: () => readonly [Uint8Array, ...Uint8Array[]],
+  before: Objects,
+): Objects {
   // Names are keyed because other clusters may share the store, and its provider could recognise a
   // package by its hash.
-  const content = (name: string) => {
+  const content = (name: string, secret: Uint8Array) => {
     const own = createHmac('sha256', secret).update(`skein package 1 ${name}`).digest('hex');
     return { name: `packages/${own}`, secret };
   };
   return {
-    put: (name, bytes) => store.put(content(name), bytes),
+    put: (name, bytes) => store.put(content(name, secrets()[0]), bytes),
     get: async (name) => {
       const older = await before.get(name);
-      return !older.ok || older.value ? older : store.get(content(name), LIMITS.packageBytes);
+      if (!older.ok || older.value) return older;
+      const [current, ...others] = secrets();
+      let found = await store.get(content(name, current), LIMITS.packageBytes);
+      for (const secret of others)
+        if (!found.ok && found.error.code === 'CONTENT_DAMAGED')
+          found = await store.get(content(name, secret), LIMITS.packageBytes);
+      return found;
     },
   };
 }

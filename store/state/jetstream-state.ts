@@ -65,7 +65,7 @@ export async function openJetStreamState(
     if (!bucket.ok) return bucket;
     const reopen = () => openBucket(jsm, options, { bytes: bucket.value.maxBytes });
     const feed = new BucketFeed({ nats, jsm, bucket: bucket.value, timers });
-    const entries = new SequencedStream(jsm, bucket.value.stream);
+    const entries = new SequencedStream(jsm, bucket.value.stream, () => values?.isRotated === true);
     const parts = { nats, js, jsm, entries, feed, timers, log, values, reopen };
     return success(
       stateOver({ ...parts, bucket: bucket.value, replaced: new ReplacedValues(entries) }),

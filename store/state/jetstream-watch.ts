@@ -84,17 +84,33 @@ export function watchBucket(
     if (isStopped) return;
     if (!nats.isConnected()) return retry();
     const session = watchSession(prefix, onChange);
+    let hasEnded = false;
+    let stop = (): void => undefined;
+    const onEnd = (reason: string): void => {
+      if (hasEnded) return;
+      hasEnded = true;
+      stop();
+      session.lost(reason);
+      retry();
+    };
+    const onMessage = (message: BucketMessage): void => {
+      let change: KeyChange;
+      try {
+        change = changeIn(message, watched);
+      } catch (thrown) {
+        // The value has a data key that has not reached this node yet.
+        return onEnd(reasonOf(thrown));
+      }
+      if (!hasEnded) session.deliver(change);
+    };
     try {
-      const stop = await feed.follow({
+      stop = await feed.follow({
         prefix: subjectFilter(bucket, prefix),
-        onMessage: (message) => session.deliver(changeIn(message, watched)),
-        onCaughtUp: session.caughtUp,
-        onEnd: (reason) => {
-          session.lost(reason);
-          retry();
-        },
+        onMessage,
+        onCaughtUp: () => hasEnded || session.caughtUp(),
+        onEnd,
       });
-      if (isStopped) stop();
+      if (isStopped || hasEnded) stop();
       else stopFollowing = stop;
     } catch (thrown) {
       log.debug('shared state watch failed to start', { prefix, reason: reasonOf(thrown) });
@@ -111,10 +127,10 @@ export function watchBucket(
 
 /**
  * Tracks one watch session, from `begin` to `lost`. While catching up, it suppresses deletes of
- * keys that it has not delivered.
+ * keys that it has not delivered. It also suppresses the copy that a key rotation makes of an entry.
  */
 function watchSession(prefix: string, onChange: (change: StateChange) => void) {
-  const delivered = new Set<string>();
+  const delivered = new Map<string, number>();
   let hasBegun = false;
   let isCaughtUp = false;
   const begin = (): void => {
@@ -126,13 +142,14 @@ function watchSession(prefix: string, onChange: (change: StateChange) => void) {
       begin();
       if (!change.key.startsWith(prefix)) return;
       if (!isCaughtUp && change.kind === 'deleted' && !delivered.has(change.key)) return;
-      if (!isCaughtUp) delivered.add(change.key);
+      if (delivered.get(change.key) === change.revision) return;
+      if (change.kind === 'deleted') delivered.delete(change.key);
+      else delivered.set(change.key, change.revision);
       onChange(change);
     },
     caughtUp: (): void => {
       begin();
       isCaughtUp = true;
-      delivered.clear();
       onChange({ kind: 'caught-up' });
     },
     lost: (reason: string): void => {

@@ -155,7 +155,7 @@ it('two clusters that share a store keep separate copies of the same package', a
     log: recordingLog().log,
   });
   const both = [1, 2].map((seed) =>
-    blobStoreObjects(store, seededRandom(seed).bytes(32), memoryObjects()),
+    blobStoreObjects(store, () => [seededRandom(seed).bytes(32)], memoryObjects()),
   );
   for (const objects of both) valueIn(await objects.put('hash', Buffer.from('code')));
   for (const objects of both) expect(`${valueIn(await objects.get('hash'))}`).toBe('code');

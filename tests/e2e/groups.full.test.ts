@@ -301,7 +301,8 @@ withNats.describe('a group of three node processes', () => {
     const listed = await skein(['runs', '--state', 'waiting'], data.path);
     for (const each of all) {
       expect(listed.stdout, 'the runs of the other nodes are listed too').toContain(each);
-      expect(await skein(['runs', 'show', each], data.path)).toMatchObject({ code: 0 });
+      const { code, stderr } = await skein(['runs', 'show', each], data.path);
+      expect(code, stderr).toBe(0);
     }
     for (const each of all.slice(1)) await skein(['runs', 'cancel', each], data.path);
     await startGroup();

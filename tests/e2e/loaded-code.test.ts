@@ -13,9 +13,9 @@ afterAll(data.remove);
 const CLUSTER_CODE = [
   /^node_modules\/@nats-io\//,
   /^transport\/(direct|nats|sessions)\//,
-  /^store\/(budget|jetstream|log|loss|node-log|objects)\//,
+  /^store\/(budget|jetstream|log|loss|node-log|objects|rotation)\//,
   /^store\/state\/jetstream-/,
-  /^cluster\/(join|membership|partitions)\//,
+  /^cluster\/(data-key|join|membership|partitions)\//,
   /^cluster\/virtual-actors\/placement\/cluster-/,
   /^(runs|runtime)\/cluster\//,
 ];

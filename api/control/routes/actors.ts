@@ -114,6 +114,7 @@ export const ACTOR_ROUTES: readonly Route[] = [
     group: anyNode,
   }),
   get('/v1/token-key', { node: ({ gateway }) => success(gateway.tokenKey()), group: anyNode }),
+  get('/v1/token-keys', { node: ({ gateway }) => success(gateway.tokenKeys()), group: anyNode }),
   get('/v1/actor-queries/probe', {
     node: ({ actorBrowser }) => actorBrowser.probe(),
     group: oneNode,

@@ -29,6 +29,9 @@ nats:
 # Required. The Secret with which nodes join. The chart does not generate it, so that it outlives the release.
 joinSecret: { secretName: "", key: join-secret }
 
+# An optional Secret with a key that encrypts the cluster's keys on the volumes. See docs/guides/encryption.md.
+masterKey: { secretName: "", key: master-key }
+
 # The address of the HTTP API and the metrics port. Use "::" in an IPv6 cluster.
 bindAddress: 0.0.0.0
 

@@ -3,7 +3,7 @@
  * reads no format number from NATS, but it obeys halt orders before it hosts anything. The fence is
  * therefore an order that only older releases obey.
  */
-import { readClusterJson } from '../../../cluster/index.ts';
+import { readClusterPlace } from '../../../cluster/index.ts';
 import {
   DATA_FORMAT,
   failure,
@@ -106,7 +106,7 @@ export async function fenceOlderReleases(context: ClusterContext): Promise<Resul
 
 /** Members may not change the streams of a managed server, whose keeper does this instead. */
 async function upgradeBuckets({ dataDir, nats, cluster, notice }: ClusterContext): Promise<void> {
-  const place = readClusterJson(dataDir);
+  const place = readClusterPlace(dataDir);
   if (!place.ok || place.value?.nats === undefined) return;
   const lifted = await liftHistoryLimits(nats, cluster);
   if (!lifted.ok) notice(lifted.error.message);

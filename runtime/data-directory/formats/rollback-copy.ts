@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { memberListsOf, readClusterJson } from '../../../cluster/index.ts';
+import { memberListsOf, readClusterPlace } from '../../../cluster/index.ts';
 import { makeFolder } from '../../../host/index.ts';
 import { syncFolder } from '../../../store/index.ts';
 import { nodeDirsIn } from '../last-start.ts';
@@ -74,7 +74,7 @@ export function settleRollback(dataDir: string): void {
 }
 
 function sharesNats(dataDir: string): boolean {
-  const place = readClusterJson(dataDir);
+  const place = readClusterPlace(dataDir);
   if (!place.ok || place.value?.nats !== undefined) return true;
   return memberListsOf(dataDir).own.some(({ kind }) => kind === 'group');
 }

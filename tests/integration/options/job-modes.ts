@@ -97,6 +97,8 @@ export const JOB_VALUES: Readonly<Record<string, string>> = {
   '--label': 'team=none',
   '--legacy': 'sorted-keys',
   '--log': 'debug',
+  '--master-key': 'SECRET',
+  '--master-key-file': 'SECRET_FILE',
   '--metrics-host': 'localhost',
   '--metrics-port': '0',
   '--nats': 'DEAF_NATS',

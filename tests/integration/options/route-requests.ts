@@ -47,6 +47,7 @@ export const requestsFor = ({ ids }) => ({
   embedTexts: { body: { model: 'vectors', input: 'Hello.' }, isBlocked: false },
   beginExperiment: { body: { plan: 'slow-disks', seed: 7 } },
   setTenant: { body: {} },
+  createConsoleLink: { body: { name: 'grace@example.com' }, headers: { 'skein-tenant': 'trial' } },
   createDeployment: {
     body: {
       name: 'other',

@@ -111,6 +111,10 @@ https://{{ first .Values.http.names }}
 {{- end }}
 - name: SKEIN_JOIN_SECRET_FILE
   value: /etc/skein/secrets/join-secret
+{{- if (.Values.masterKey).secretName }}
+- name: SKEIN_MASTER_KEY_FILE
+  value: /etc/skein/secrets/master-key
+{{- end }}
 {{- if .Values.nats.credentials.secretName }}
 - name: SKEIN_NATS_CREDS
   value: /etc/skein/secrets/nats.creds
@@ -160,13 +164,13 @@ https://{{ first .Values.http.names }}
 {{/* The sources of the projected volume that holds the secrets. */}}
 {{- define "skein.secretSources" -}}
 {{- $_ := required "joinSecret.secretName is empty. Create a Secret with the join secret, and set its name." .Values.joinSecret.secretName -}}
-{{- $files := dict "join-secret" .Values.joinSecret "nats.creds" .Values.nats.credentials "nats-ca.pem" .Values.nats.ca "login-secret" (.Values.http.loginSecret | default dict) -}}
+{{- $files := dict "join-secret" .Values.joinSecret "nats.creds" .Values.nats.credentials "nats-ca.pem" .Values.nats.ca "login-secret" (.Values.http.loginSecret | default dict) "master-key" (.Values.masterKey | default dict) -}}
 {{- range $path, $source := $files }}
 {{- if $source.secretName }}
 - secret:
     name: {{ $source.secretName | quote }}
     items:
-      - key: {{ $source.key | default "client-secret" | quote }}
+      - key: {{ $source.key | default (eq $path "login-secret" | ternary "client-secret" $path) | quote }}
         path: {{ $path }}
 {{- end }}
 {{- end }}

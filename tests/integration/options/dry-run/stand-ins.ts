@@ -71,10 +71,19 @@ const NODES: Replacements = {
     freePort: returning(0),
     startGatewayProcess:
       () =>
-      ({ httpPort, httpHost, httpName, behindProxy }) =>
+      ({ httpPort, httpHost, httpName, behindProxy, trustedProxies, loginFile, auditReads }) =>
         httpPort === undefined
           ? undefined
-          : record('startGatewayProcess', httpPort, httpHost, httpName, behindProxy),
+          : record(
+              'startGatewayProcess',
+              httpPort,
+              httpHost,
+              httpName,
+              behindProxy,
+              trustedProxies,
+              loginFile,
+              auditReads,
+            ),
   },
   'api/http/gateway.ts': { startGateway: stopping(({ extensions: _, ...options }) => options) },
   'cli/cluster/startup-checks.ts': { startChecks: returning(nothing) },
