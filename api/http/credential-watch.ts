@@ -33,8 +33,8 @@ const DELAY_MS = 1_000;
 /** The refusals that are held for one address, and for all. Any more get a 429 at once. */
 const HELD_MAX = { address: 256, all: 4_096 };
 const ADDRESSES_MAX = 50_000;
-/** An address is logged once in this time for each reason, and this many lines are. */
-const LOG = { everyMs: 60_000, linesMax: 60 };
+/** An address is logged once in this time for each reason, and this many lines are. Failed logins differ in their causes. */
+const LOG = { everyMs: 60_000, linesMax: 60, loginsMax: 5 };
 /** The use of a key is stored once in this time. */
 const USE_MS = 600_000;
 const KEYS_MAX = 50_000;
@@ -163,8 +163,10 @@ export class CredentialWatch {
       this.#logged.clear();
       this.#loggedUntilMs = nowMs + LOG.everyMs;
     }
-    const name = `${networkOf(address)} ${reason}`;
+    const kind = `${networkOf(address)} ${reason}`;
+    const name = reason === 'login' ? `${kind} ${line.detail}` : kind;
     if (this.#logged.has(name) || this.#logged.size >= LOG.linesMax) return;
+    if ([...this.#logged].filter((each) => each.startsWith(kind)).length >= LOG.loginsMax) return;
     this.#logged.add(name);
     lines.push(line);
   }

@@ -66,7 +66,9 @@ export async function startGateway({
     ports: realPorts,
     version: VERSION,
     onTrouble: ({ message }) =>
-      warn(`${message}; the last valid configuration applies, and without one no runs are started`),
+      warn(
+        `${message}; the last valid content applies, and without one, what depends on the file is refused`,
+      ),
   });
   return started.ok ? success({ ...started.value, hasKeys: known.value.length > 0 }) : started;
 }

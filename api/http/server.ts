@@ -134,7 +134,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     return caller;
   };
   const { loginFile } = options;
-  const login = new LoginRoutes({ context, auth, tenants, watch: credentials, ports, loginFile });
+  const login = new LoginRoutes({ context, auth, tenants, watch: credentials, loginFile });
   const mounted: readonly MountedExtension[] = [
     { publicRoutes: login.routes },
     ...extensions.flatMap((extension) => extension.mount?.(context) ?? []),

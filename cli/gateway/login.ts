@@ -55,6 +55,10 @@ export async function loginCommand(options: LoginOptions): Promise<number> {
   const until = datedTime(Date.parse(expires), realPorts.clock.wallMs());
   if (options.json) printJson(session);
   else printLine(`Logged in as ${printable(name)}, ${role} of ${tenant}, until ${until}.`);
+  if (options.tenant !== undefined && options.tenant !== tenant)
+    printNote(
+      `warning: an admin's session is for all tenants, so pass --tenant ${options.tenant} to each command`,
+    );
   if (process.env.SKEIN_API_KEY)
     printNote('warning: SKEIN_API_KEY is set, so commands use that key and not this session');
   return 0;

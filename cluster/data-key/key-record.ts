@@ -29,6 +29,7 @@ export interface StoredKeyRecord {
   readonly revision: number | undefined;
 }
 
+/** Returns the ID under which records and envelopes name a key. */
 export const keyIdOf = (key: string): string =>
   hash('sha256', `skein data key ${key}`).slice(0, 12);
 
@@ -36,6 +37,7 @@ export const keyIdOf = (key: string): string =>
 export const hasKeyOf = ({ number, id }: KeyRecord, keys: readonly string[]): boolean =>
   keyIdOf(keys[number - 1] ?? '') === id;
 
+/** Reads and writes the record and the envelopes. */
 export class KeyRecords {
   readonly #state: SharedState;
   readonly #secret: string;

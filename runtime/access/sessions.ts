@@ -149,10 +149,16 @@ export class Sessions {
         : undefined;
       // Providers treat an email address as the same in any case.
       const isNamed = ({ name }: Stored): boolean => name.toLowerCase() === wanted.toLowerCase();
-      const found = entry
-        ? [entry.value as unknown as Stored]
-        : (await this.#all()).filter(isNamed);
-      return this.#end(found, by);
+      if (entry) return this.#end([entry.value as unknown as Stored], by);
+      // A person whose name has changed at the provider is still the same subject.
+      const all = await this.#all();
+      const personOf = (each: Stored): string | undefined =>
+        each.subject && `${each.by} ${each.subject}`;
+      const people = new Set(all.filter(isNamed).flatMap((each) => personOf(each) ?? []));
+      return this.#end(
+        all.filter((each) => isNamed(each) || people.has(personOf(each) ?? '')),
+        by,
+      );
     });
   }
 

@@ -20,6 +20,7 @@ export async function startIdentityProvider(accounts: Readonly<Record<string, ob
   const server = createServer((request, response) => serve(request, response));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const issuer = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  let userInfoStatus: number | undefined;
   let forgery: { claims: object; hasOtherKey: boolean } | undefined;
 
   function forge(token: string) {
@@ -66,6 +67,13 @@ export async function startIdentityProvider(accounts: Readonly<Record<string, ob
     });
     const callback = provider.callback();
     serve = async (request, response) => {
+      const status = request.url === '/me' && userInfoStatus;
+      if (status) {
+        userInfoStatus = undefined;
+        return response
+          .writeHead(status, status === 401 ? { 'www-authenticate': 'Bearer' } : {})
+          .end();
+      }
       if (!request.url?.startsWith('/interaction/')) return callback(request, response);
       if (request.method === 'GET')
         return response.setHeader('content-type', 'text/html').end(PAGE);
@@ -104,6 +112,10 @@ export async function startIdentityProvider(accounts: Readonly<Record<string, ob
     /** Replaces claims of the next ID token, and with `hasOtherKey` signs it with a key that is not the provider's. */
     forgeNext: (claims: object, { hasOtherKey = false } = {}) => {
       forgery = { claims, hasOtherKey };
+    },
+    /** Makes the user info endpoint answer the next request with this status. */
+    failUserInfo: (status: number) => {
+      userInfoStatus = status;
     },
     [Symbol.dispose]: () => void server.close().closeAllConnections(),
   };

@@ -6,6 +6,10 @@ const REDIRECT = `${API_URL}/`;
 const PENDING = `skein-login ${API_URL}`;
 /** Set after a logout or a refusal, so that the provider does not log the same person in again unasked. */
 const NEEDS_CREDENTIALS = `skein-fresh ${API_URL}`;
+const BY_PROVIDER = `skein-by-provider ${API_URL}`;
+
+/** Whether the browser's last login was with the provider, which can also open another tenant of the person. */
+export const isByProvider = (): boolean => localStorage.getItem(BY_PROVIDER) === 'true';
 
 /** What the page shows in place of the console. */
 export interface Arrival {
@@ -70,6 +74,7 @@ export async function finishLogin(): Promise<Arrival> {
     const opened =
       link === undefined ? redeemResponse(response) : call<Opened>('/v1/login/link', { link });
     keepSessionKey((await opened).token);
+    localStorage.setItem(BY_PROVIDER, `${link === undefined}`);
     return {};
   } catch (thrown) {
     return { problem: problemOf(thrown) };

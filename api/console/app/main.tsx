@@ -1,7 +1,7 @@
 /** The entry point of the web console, a single-page client of the HTTP API. */
 
 import { render } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { type SkeinClient, SkeinHttpError } from 'skein/client';
 import { ActorPage } from './actor-page.tsx';
 import { ActorListPage, ActorTypesPage } from './actors-page.tsx';
@@ -12,7 +12,7 @@ import { CustomerContext, useCustomer } from './customer.ts';
 import { FailedTurns } from './failed-turns.tsx';
 import { FailuresPage } from './failures-page.tsx';
 import { HaltAll, Halts } from './halts.tsx';
-import { askForCredentials, finishLogin } from './login.ts';
+import { askForCredentials, finishLogin, isByProvider } from './login.ts';
 import { Login, TerminalLogin } from './login-page.tsx';
 import { LogsPage } from './logs-page.tsx';
 import { NodePage } from './node-page.tsx';
@@ -171,18 +171,23 @@ function logOut(): void {
 
 function Console({ client }: { client: SkeinClient }) {
   const route = useRoute();
+  const [isOtherTenant, setIsOtherTenant] = useState(false);
   const caller = useQuery(
     () =>
       client.caller().catch((thrown: unknown) => {
         if (thrown instanceof SkeinHttpError && thrown.status === 401) return null;
-        // A link of an admin may name a tenant that this key cannot see.
-        if (thrown instanceof SkeinHttpError && thrown.status < 404 && location.search)
-          location.replace(location.pathname + location.hash);
+        // A link may name a tenant that this credential cannot see.
+        if (thrown instanceof SkeinHttpError && thrown.status < 404 && location.search) {
+          if (hasSession() && isByProvider()) setIsOtherTenant(true);
+          else location.replace(location.pathname + location.hash);
+        }
         throw thrown;
       }),
     5_000,
     [],
   );
+  if (isOtherTenant)
+    return <Login why="Your session is for another tenant. Log in to open this one." />;
   if (caller.value === null)
     return (
       <Login

@@ -5,9 +5,10 @@
  */
 import { createHmac } from 'node:crypto';
 import type { Configuration } from 'openid-client';
-import { type Clock, failure, printable, type Result, success } from '../../../contracts/index.ts';
+import { failure, printable, type Result, success } from '../../../contracts/index.ts';
 import type { LoginSettings } from '../../../runtime/index.ts';
-import { type Claims, claimsUsedBy, valuesOf } from './claim-rules.ts';
+import { type Claims, claimsUsedBy, completed, valuesOf } from './claim-rules.ts';
+import { describeFailure, statusIn } from './provider-errors.ts';
 
 /** One login, as its client knows it. */
 export interface LoginAttempt {
@@ -19,8 +20,6 @@ export interface LoginAttempt {
 }
 
 const TIMEOUT_SECONDS = 15;
-/** A provider may move its endpoints. The library follows changes of its keys by itself. */
-const DISCOVERY_MS = 3_600_000;
 const REASON_LENGTH = 300;
 
 function checksOf({ secret, port }: LoginAttempt): Record<'state' | 'nonce' | 'verifier', string> {
@@ -32,13 +31,6 @@ function checksOf({ secret, port }: LoginAttempt): Record<'state' | 'nonce' | 'v
 
 /** Every method fails with LOGIN_FAILED. */
 export class IdentityProvider {
-  readonly #clock: Clock;
-  #discovered: { key: string; untilMs: number; configuration: Promise<Configuration> } | undefined;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
   /** Returns the provider's login page. With `isFresh`, it asks for credentials even if it knows the browser. */
   loginUrl(
     settings: LoginSettings,
@@ -82,8 +74,14 @@ export class IdentityProvider {
       );
       const isComplete = used.every((name) => valuesOf(claims, name).length > 0);
       if (isComplete || !configuration.serverMetadata().userinfo_endpoint) return claims;
-      const more = await library.fetchUserInfo(configuration, tokens.access_token, claims.sub);
-      return { ...more, ...claims };
+      try {
+        const more = await library.fetchUserInfo(configuration, tokens.access_token, claims.sub);
+        return completed(claims, more) as Claims;
+      } catch (thrown) {
+        // ADFS always refuses. After an outage, in contrast, the missing claims could give the person a wrong role.
+        if ([400, 401, 403, 404].includes(statusIn(thrown))) return claims;
+        throw thrown;
+      }
     });
   }
 
@@ -92,28 +90,15 @@ export class IdentityProvider {
     work: (library: typeof import('openid-client'), configuration: Configuration) => Promise<T>,
   ): Promise<Result<T>> {
     try {
-      return success(await work(await import('openid-client'), await this.#discover(settings)));
+      return success(await work(await import('openid-client'), await discover(settings)));
     } catch (thrown) {
-      const reason = printable(describe(thrown)).slice(0, REASON_LENGTH);
+      const reason = printable(describeFailure(thrown)).slice(0, REASON_LENGTH);
       return failure('LOGIN_FAILED', { reason: `${reason} (provider: ${settings.issuer})` });
     }
   }
-
-  #discover(settings: LoginSettings): Promise<Configuration> {
-    const { issuer, clientId, clientSecret, clientAuthentication } = settings;
-    const key = JSON.stringify([issuer, clientId, clientSecret, clientAuthentication]);
-    const nowMs = this.#clock.monotonicMs();
-    if (this.#discovered?.key === key && nowMs < this.#discovered.untilMs)
-      return this.#discovered.configuration;
-    const discovered = { key, untilMs: nowMs + DISCOVERY_MS, configuration: discover(settings) };
-    discovered.configuration.catch(() => {
-      discovered.untilMs = 0;
-    });
-    this.#discovered = discovered;
-    return discovered.configuration;
-  }
 }
 
+/** Nothing is cached, so a login sees the provider's current endpoints and signing keys. */
 async function discover(settings: LoginSettings): Promise<Configuration> {
   const { issuer, clientId, clientSecret, clientAuthentication } = settings;
   const library = await import('openid-client');
@@ -132,15 +117,4 @@ async function discover(settings: LoginSettings): Promise<Configuration> {
     execute,
     timeout: TIMEOUT_SECONDS,
   });
-}
-
-/** The library's own messages are general. The provider's error, or the failed check, is in a field or a cause. */
-function describe(thrown: unknown): string {
-  if (!(thrown instanceof Error)) return String(thrown);
-  const { error, error_description: description } = thrown as Error & Record<string, unknown>;
-  if (typeof error === 'string')
-    return `the provider answered ${error}${description ? `: ${description}` : ''}`;
-  return thrown.cause instanceof Error
-    ? `${thrown.message}: ${describe(thrown.cause)}`
-    : thrown.message;
 }

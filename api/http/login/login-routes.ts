@@ -5,7 +5,6 @@ import {
   checker,
   closed,
   failure,
-  type Ports,
   type Result,
   success,
   type TenantId,
@@ -17,7 +16,7 @@ import { type AuthSettings, checkHostAndOrigin } from '../auth.ts';
 import type { CredentialWatch } from '../credential-watch.ts';
 import type { HttpContext, PublicRoute } from '../extension.ts';
 import type { GatewayTenants } from '../gateway-tenants.ts';
-import { type Access, accessOf, nameIn } from './claim-rules.ts';
+import { type Access, accessOf, missingClaims, nameIn } from './claim-rules.ts';
 import { IdentityProvider } from './identity-provider.ts';
 import { hashOfToken, newToken } from './session-cache.ts';
 import { SessionSchema, sessionViewOf } from './session-operations.ts';
@@ -92,7 +91,6 @@ export interface LoginParts {
   readonly auth: AuthSettings;
   readonly tenants: GatewayTenants;
   readonly watch: CredentialWatch;
-  readonly ports: Pick<Ports, 'clock'>;
   readonly loginFile?: string | undefined;
 }
 
@@ -104,13 +102,12 @@ const refuse = (reason: string) => failure('LOGIN_FAILED', { reason });
 export class LoginRoutes {
   readonly routes: readonly PublicRoute[];
   readonly #parts: LoginParts;
-  readonly #provider: IdentityProvider;
+  readonly #provider = new IdentityProvider();
   #lastValid: LoginSettings | undefined;
   #lastProblem = '';
 
   constructor(parts: LoginParts) {
     this.#parts = parts;
-    this.#provider = new IdentityProvider(parts.ports.clock);
     const { getLogin, startLogin, finishLogin, redeemLink } = LOGIN_ROUTES;
     const issuer = (): string | null => this.#lastValid?.issuer ?? null;
     this.routes = [
@@ -187,7 +184,9 @@ export class LoginRoutes {
     if (!access.ok) return access;
     const where = body.tenant === undefined ? '' : ` for the tenant ${body.tenant}`;
     if (!access.value)
-      return refuse(`${name} has no role${where}; ask an administrator for access`);
+      return refuse(
+        `${name} has no role${where}; ask an administrator for access${missingClaims(claims.value, settings.value)}`,
+      );
     const { token, hash } = newToken('session');
     const grant = { ...access.value, name, lifetimeMs, by: issuer, subject: claims.value.sub };
     const session = await this.#parts.context.node.post<LoginSession>('/v1/sessions', {

@@ -16,7 +16,11 @@ const REQUIRED = {
 };
 const EVERYTHING = {
   http: {
-    login: { clientId: 'skein' },
+    login: {
+      issuer: 'https://id.example',
+      clientId: 'skein',
+      rules: [{ when: {}, role: 'reader' }],
+    },
     loginSecret: { secretName: 'login' },
     trustedProxies: ['::1'],
     auditReads: true,

@@ -130,7 +130,12 @@ describe.skipIf(!(await isInstalled('helm')))('the Helm chart', () => {
   });
 
   it('passes the login file and the settings of access, and keeps the client secret in its Secret', () => {
-    const login = { clientId: 'skein', rules: [{ when: {}, role: 'reader' }] };
+    const login = {
+      issuer: 'https://id.example',
+      clientId: 'skein',
+      clientSecretFile: 'secret',
+      rules: [{ when: {}, role: 'reader' }],
+    };
     const http = {
       login,
       loginSecret: { secretName: 'login' },
@@ -154,9 +159,46 @@ describe.skipIf(!(await isInstalled('helm')))('the Helm chart', () => {
     const { path } = secretFilesOf(pod).find(({ secret }) => secret === 'login');
     const { data } = manifests.find(({ kind }) => kind === 'ConfigMap');
     expect(parse(data['login.yaml'])).toEqual({ ...login, clientSecretFile: path });
-    expect(() => renderChart({ ...REQUIRED, http: { login: { clientSecret: 'x' } } })).toThrow(
-      'http.loginSecret',
+    const withLogin = (more) => () =>
+      renderChart({ ...REQUIRED, http: { login: { ...login, ...more } } });
+    expect(withLogin({ clientSecret: 'x' })).toThrow('http.loginSecret');
+    expect(withLogin({ clientID: 'x' })).toThrow('clientID');
+    expect(withLogin({ clientId: 17 })).toThrow('clientId');
+  });
+
+  it('works as a subchart, accepts its public host, mounts a master key, and quotes labels', () => {
+    const values = {
+      enabled: true,
+      http: { publicUrl: 'https://b.example:8443/skein' },
+      masterKey: { secretName: 'master' },
+      podLabels: { version: 2 },
+    };
+    const manifests = renderChart({ ...REQUIRED, ...values });
+    const pod = podOf(manifests);
+    const environment = environmentOf(pod.containers[0], POD);
+    expect(environment.SKEIN_HTTP_NAME.split(',')).toContain('b.example');
+    const { path } = secretFilesOf(pod).find(({ secret }) => secret === 'master');
+    expect(environment.SKEIN_MASTER_KEY_FILE).toBe(path);
+    const { template } = manifests.find(({ kind }) => kind === 'StatefulSet').spec;
+    expect(template.metadata.labels.version).toBe('2');
+  });
+
+  it('limits the alert rules to the series of its release', () => {
+    const metrics = { serviceMonitor: { enabled: true }, rules: { enabled: true } };
+    const manifests = renderChart({ ...REQUIRED, metrics });
+    const { spec, metadata } = manifests.find(({ kind }) => kind === 'PrometheusRule');
+    const { name: service } = manifests.find(
+      (each) => each.kind === 'Service' && each.spec.ports.some(({ name }) => name === 'metrics'),
+    ).metadata;
+    const scope = `{namespace="${metadata.namespace}",service="${service}"`;
+    const rules = spec.groups.flatMap((group) => group.rules);
+    expect(rules.find(({ alert }) => alert === 'SkeinNoNodeReports').expr).toBe(
+      `absent(skein_ready${scope}})`,
     );
+    for (const { expr, labels } of rules) {
+      expect(expr.split(scope)).toHaveLength(expr.split(/skein[_:]/).length);
+      expect(labels).toMatchObject({ namespace: metadata.namespace, service });
+    }
   });
 
   it('scales by a metric that nodes have, and leaves the size to the autoscaler', () => {

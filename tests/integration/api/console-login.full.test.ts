@@ -60,6 +60,20 @@ withChromium('the console', { timeout: 120_000 }, () => {
     await tab.shows('grace@example.com');
   });
 
+  it("offers a login for another of the person's tenants", async () => {
+    const { url, configure } = held.world;
+    configure({
+      rules: ['default', 'tea'].map((tenant) => ({ when: {}, role: 'reader', tenant })),
+    });
+    const tab = await open(url);
+    await tab.logIn('grace');
+    await tab.shows('reader of default');
+    await tab.page.goto(`${url}/?tenant=tea#/runs`);
+    await tab.shows('Your session is for another tenant');
+    await tab.button('Log in with').click();
+    await tab.shows('reader of tea');
+  });
+
   it('says when a session has expired', async () => {
     held.world.configure({ sessionLifetime: '1s' });
     const tab = await open(held.world.url);

@@ -49,6 +49,19 @@ describe('a login with the identity provider', () => {
     expect(await world.logIn('nobody')).toMatchObject(refusal('access_denied: no such account'));
   });
 
+  it('names the claims that the provider has not sent', async () => {
+    world.configure({ rules: [{ when: { team: 'sre' }, role: 'reader' }] });
+    expect(await world.logIn('ada')).toMatchObject(refusal('the provider sent no team'));
+  });
+
+  it('uses the ID token alone if the user info is refused, but not during an outage', async () => {
+    world.provider.forgeNext({ groups: ['admins'] });
+    world.provider.failUserInfo(401);
+    expect(await world.logIn('ada')).toMatchObject({ session: { role: 'admin' } });
+    world.provider.failUserInfo(503);
+    expect(await world.logIn('ada')).toMatchObject(refusal('/me answered with the status 503'));
+  });
+
   it('takes a customer to a tenant that its claim names, if that exists', async () => {
     expect(await world.logIn('customer')).toMatchObject({
       session: { role: 'runner', tenant: 'tea' },
@@ -108,6 +121,12 @@ describe('a login with the identity provider', () => {
   it('explains a wrong client secret and an unreachable provider', async () => {
     world.configure({ clientSecret: 'outdated' });
     expect(await world.logIn('ada')).toMatchObject(refusal('invalid_client'));
+    world.configure({ clientSecret: 'outdated', clientAuthentication: 'client_secret_basic' });
+    expect(await world.logIn('ada')).toMatchObject(refusal('invalid_client'));
+    world.configure({ issuer: world.provider.issuer.replace('127.0.0.1', 'localhost') });
+    expect(await world.logIn('ada')).toMatchObject(
+      refusal(`calls itself ${world.provider.issuer}`),
+    );
     world.configure({ issuer: `${world.provider.issuer}/elsewhere` });
     expect(await world.logIn('ada')).toMatchObject(refusal('/elsewhere'));
   });
@@ -131,6 +150,13 @@ describe('a session', () => {
     const { token, session } = await world.logIn('ada');
     expect(Date.parse(session.expires) - Date.parse(session.created)).toBe(300);
     await until('the session has expired', async () => (await statusFor(token)) === 401);
+  });
+
+  it('is revoked with the other names of its person', async () => {
+    world.provider.forgeNext({ email: 'hopper@example.com' });
+    const [renamed, other] = [await tokenOf('grace'), await tokenOf('grace')];
+    await cli('keys', 'sessions', '--revoke', 'hopper@example.com');
+    expect([await statusFor(renamed), await statusFor(other)]).toEqual([401, 401]);
   });
 
   it('is revoked by its ID or by the name of its person', async () => {

@@ -100,6 +100,7 @@ config tenants
 secrets
 tenants
 keys
+keys sessions
 keys certs tls
 logs
 trace DONE

@@ -24,6 +24,7 @@ node
 node --http-port 0 --metrics-port 0 --nats DEAF_NATS
 invite rack-2 --data NODE
 members remove gone --data NODE
+members rotate-key --data NODE
 join-secret --data NODE
 join-secret --nats NATS --cluster shop
 join-secret rotate SECRET_FILE --data NODE
@@ -36,6 +37,7 @@ secrets set token --data NODE
 secrets remove token --data NODE
 serve
 serve --tls-cert PEM --tls-key PEM
+login --url DEAF_HTTP
 keys create ci
 keys create ci --tools charge
 chaos run slow-disks --seed 1 --yes --data NODE
@@ -125,6 +127,10 @@ export const JOB_VALUES: Readonly<Record<string, string>> = {
 };
 
 const NO_SUPERVISOR = { '--take-over': 'a supervisor that is running' };
+const NOT_WRAPPED = {
+  '--master-key-file': 'a directory that has a master key',
+  '--master-key': 'a directory that has a master key',
+};
 const NO_WINNER = { '--dry-run': 'the result of the scoring' };
 
 /** The flags whose effect needs a situation that a mode does not create, each with that situation. */
@@ -134,5 +140,10 @@ export const JOBS_NOT_SHOWN: Readonly<Record<string, Readonly<Record<string, str
   'up --nodes 2': NO_SUPERVISOR,
   'up --nodes 2 --http-port 0 --metrics-port 0 --nats DEAF_NATS': NO_SUPERVISOR,
   'up --file GROUPS': NO_SUPERVISOR,
+  'members remove gone --data NODE': NOT_WRAPPED,
+  'members rotate-key --data NODE': NOT_WRAPPED,
+  'join-secret --data NODE': NOT_WRAPPED,
+  'join-secret --nats NATS --cluster shop': NOT_WRAPPED,
+  'join-secret rotate SECRET_FILE --data NODE': NOT_WRAPPED,
   'demo --network': { '--once': 'the end of the demo' },
 };

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { stringify } from 'yaml';
-import { accessOf, nameIn } from '../../../api/http/login/claim-rules.ts';
+import { accessOf, completed, nameIn } from '../../../api/http/login/claim-rules.ts';
 import { readLoginFile } from '../../../runtime/index.ts';
 
 const matches = (when, claims) =>
@@ -19,6 +19,13 @@ it.each([
   [{ groups: 'sre', hd: 'example.com' }, { groups: ['sre'], hd: 'example.net' }, false],
   [{ 'realm_access.roles': 'sre' }, { realm_access: { roles: ['sre'] } }, true],
   [{ 'https://example.com/roles': 'sre' }, { 'https://example.com/roles': ['sre'] }, true],
+  [{ 'clients.a.example.roles': 'sre' }, { clients: { 'a.example': { roles: ['sre'] } } }, true],
+  [
+    { 'https://example.com/app.roles': 'sre' },
+    { 'https://example.com/app': { roles: 'sre' } },
+    true,
+  ],
+  [{ roles: 'sre' }, { roles: { sre: { 1: 'example.com' } } }, true],
   [{ 'constructor.name': 'Object' }, {}, false],
   [{ email: 'Ada@example.com' }, { email: 'ada@EXAMPLE.com' }, true],
   [{ email: 'ada@example.com' }, { email: 'ada@example.com', email_verified: false }, false],
@@ -26,6 +33,16 @@ it.each([
   [{ email_verified: true }, { email_verified: 'true' }, true],
 ])('the condition %j on the claims %j is %s', (when, claims, expected) => {
   expect(matches(when, claims)).toBe(expected);
+});
+
+it('completes the claims of the ID token at every level, and changes none', () => {
+  const own = { groups: [], email_verified: false, clients: { a: ['x'] } };
+  const more = { groups: ['sre'], email_verified: true, clients: { a: ['y'], b: ['z'] } };
+  expect(completed(own, more)).toEqual({
+    ...own,
+    groups: ['sre'],
+    clients: { a: ['x'], b: ['z'] },
+  });
 });
 
 it("takes only valid names of other tenants than the platform's from a claim", () => {

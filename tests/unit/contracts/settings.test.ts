@@ -93,6 +93,8 @@ describe('the command line of a node', () => {
     expect(env).toEqual({
       SKEIN_NATS_URL: ALL.nats,
       SKEIN_JOIN: ALL.join,
+      SKEIN_MASTER_KEY: ALL.masterKey,
+      SKEIN_MASTER_KEY_COMMAND: ALL.masterKeyCommand,
       SKEIN_JOIN_SECRET: ALL.joinSecret,
       SKEIN_STORE: ALL.store,
     });

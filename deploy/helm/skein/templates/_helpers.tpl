@@ -18,9 +18,31 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end -}}
 
+{{/* Kubernetes takes only strings as labels and annotations, and `--set a=2` gives a number. */}}
+{{- define "skein.strings" -}}
+{{- range $name, $value := . }}
+{{ quote $name }}: {{ toString $value | quote }}
+{{- end }}
+{{- end -}}
+
+{{/* Limits alert rules to the series that the ServiceMonitor scrapes, so that another release cannot hide an outage. */}}
+{{- define "skein.scopedRules" -}}
+{{- $labels := dict "namespace" .namespace "service" .service -}}
+{{- $scope := printf "namespace=%q,service=%q" .namespace .service -}}
+{{- $spec := fromYaml .text -}}
+{{- range $spec.groups -}}
+{{- range .rules -}}
+{{- $scoped := regexReplaceAll `\bskein[_:][\w:]+` .expr (printf "${0}{%s}" $scope) | replace "}{" "," -}}
+{{- $_ := set . "expr" $scoped -}}
+{{- $_ := set . "labels" (merge (.labels | default dict) $labels) -}}
+{{- end -}}
+{{- end -}}
+{{- toYaml $spec -}}
+{{- end -}}
+
 {{- define "skein.podLabels" -}}
 {{- $selector := include "skein.selector" . | fromYaml -}}
-{{- mergeOverwrite (include "skein.labels" . | fromYaml) (.Values.podLabels | default dict) $selector | toYaml -}}
+{{- mergeOverwrite (include "skein.labels" . | fromYaml) (include "skein.strings" .Values.podLabels | fromYaml) $selector | toYaml -}}
 {{- end -}}
 
 {{- define "skein.image" -}}
@@ -52,13 +74,14 @@ so that a change of replicas restarts no pod.
 {{- $qualified := printf "%s.%s" $name $.Release.Namespace -}}
 {{- $own = concat $own (list $name $qualified (printf "%s.svc" $qualified) (printf "%s.svc.%s" $qualified $domain)) -}}
 {{- end -}}
-{{- concat $own .Values.http.names | join "," -}}
+{{- $public := compact (list (urlParse (.Values.http.publicUrl | default "")).hostname) -}}
+{{- concat $own .Values.http.names $public | uniq | join "," -}}
 {{- end -}}
 
 {{- define "skein.publicUrl" -}}
 {{- if .Values.http.publicUrl -}}
 {{ .Values.http.publicUrl }}
-{{- else if .Values.http.names -}}
+{{- else if and .Values.http.names (not (contains "*" (first .Values.http.names))) -}}
 https://{{ first .Values.http.names }}
 {{- end -}}
 {{- end -}}

@@ -12,8 +12,9 @@ metadata:
 data:
   # Nodes read this at each login, so a change needs no restart.
   login.yaml: |
-    {{- toYaml . | nindent 4 }}
     {{- if ($.Values.http.loginSecret).secretName }}
-    clientSecretFile: /etc/skein/secrets/login-secret
+    {{- mergeOverwrite (deepCopy .) (dict "clientSecretFile" "/etc/skein/secrets/login-secret") | toYaml | nindent 4 }}
+    {{- else }}
+    {{- toYaml . | nindent 4 }}
     {{- end }}
 {{- end }}

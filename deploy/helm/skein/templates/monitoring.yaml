@@ -27,5 +27,10 @@ metadata:
   labels:
     {{- mergeOverwrite (include "skein.labels" . | fromYaml) ($rules.labels | default dict) | toYaml | nindent 4 }}
 spec:
-  {{- $rules.text | default (.Files.Get "files/rules.yaml") | nindent 2 }}
+  {{- $text := $rules.text | default (.Files.Get "files/rules.yaml") }}
+  {{- if $monitor.enabled }}
+  {{- include "skein.scopedRules" (dict "text" $text "namespace" .Release.Namespace "service" (printf "%s-nodes" (include "skein.name" .))) | nindent 2 }}
+  {{- else }}
+  {{- $text | nindent 2 }}
+  {{- end }}
 {{- end }}

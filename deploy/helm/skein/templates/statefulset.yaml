@@ -28,7 +28,7 @@ spec:
       labels:
         {{- include "skein.podLabels" . | nindent 8 }}
       annotations:
-        {{- mergeOverwrite (dict "kubectl.kubernetes.io/default-container" "skein") (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
+        {{- mergeOverwrite (dict "kubectl.kubernetes.io/default-container" "skein") (include "skein.strings" .Values.podAnnotations | fromYaml) | toYaml | nindent 8 }}
     spec:
       terminationGracePeriodSeconds: {{ add .Values.termination.delaySeconds .Values.termination.shutdownSeconds }}
       automountServiceAccountToken: false

@@ -143,6 +143,9 @@ const ADMINISTRATION: Replacements = {
   },
   'cluster/join/invitation.ts': { invite: stopping(({ cluster, nats }) => [cluster, nats]) },
   'ops/members/members.ts': { removeMembers: stopping((_access, selection) => selection) },
+  'ops/members/data-key.ts': { startKeyRotation: returning(true), dataKeyStatus: returning({}) },
+  'cli/cluster/rotate-key.ts': { follow: stopping(nothing) },
+  'cli/gateway/login.ts': { logIn: stopping(({ url }, { tenant, paste }) => [url, tenant, paste]) },
   'ops/members/cluster-access.ts': {
     credentialsBySecret: recording(({ joinSecret, joinSecretFile }) => [
       joinSecret,
