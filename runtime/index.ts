@@ -5,6 +5,8 @@ export {
   type CredentialReport,
   CredentialReportSchema,
   KeyNamesSchema,
+  type MembershipChange,
+  MembershipChangeSchema,
   type RefusalReason,
 } from './access/credential-records.ts';
 export {

@@ -49,6 +49,7 @@ import { activityOf, profileThread } from './observability/node-activity.ts';
 import { observeNode } from './observability/node-metrics.ts';
 import { observeWork } from './observability/work-metrics.ts';
 import type { OpenedNode } from './opened-node.ts';
+import { auditTo } from './policy/audit-operator.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import { isClusterQuery, type Query, type QueryAnswers } from './queries/query.ts';
 import { refuseNewFilters } from './queries/run-queries.ts';
@@ -168,7 +169,11 @@ export class RunningNode implements SkeinNode {
     this.storage = parts.storage;
     this.tenants = parts.tenants;
     this.sessions = parts.sessions;
-    this.credentials = new CredentialRecords(opened.values, this.system.log);
+    this.credentials = new CredentialRecords(
+      opened.values,
+      this.system.log,
+      auditTo(opened.stores.journal, this.system.log),
+    );
     const secrets = opened.cluster?.keysInUse ?? (() => [opened.secret.seed]);
     this.gateway = new GatewaySupport(secrets, () => this.actors, this.system, {
       readStream,

@@ -25,6 +25,8 @@ interface Claims extends TokenScope {
   readonly id: string;
   readonly name: string;
   readonly tenant: TenantId;
+  /** Set if its creator had less than the role `runner`. */
+  readonly role?: 'reader';
 }
 
 /** The first key signs, and all verify. */
@@ -54,14 +56,21 @@ export class ActorTokens {
 
   /** Fails if the node has not been reachable since the gateway started. */
   async create(
-    { id, name, tenant }: Caller,
+    { id, name, tenant, role }: Caller,
     scope: Omit<TokenScope, 'expiresAtMs'>,
     lifetimeMs: number,
   ): Promise<Result<{ readonly token: string; readonly expiresAtMs: number }>> {
     const keys = await this.#currentKeys();
     if (!keys.ok) return keys;
     const expiresAtMs = Math.floor(this.#clock.wallMs()) + lifetimeMs;
-    const claims: Claims = { id, name, tenant, ...scope, expiresAtMs };
+    const claims: Claims = {
+      id,
+      name,
+      tenant,
+      ...(role === 'reader' && { role }),
+      ...scope,
+      expiresAtMs,
+    };
     const text = `${PREFIX}${Buffer.from(JSON.stringify(claims)).toString('base64url')}`;
     return success({ token: `${text}.${signatureOf(keys.value[0], text)}`, expiresAtMs });
   }
@@ -80,9 +89,9 @@ export class ActorTokens {
         reason: 'it was altered, or another cluster created it, or the data key has been rotated',
       });
     const json = Buffer.from(text.slice(PREFIX.length), 'base64url').toString();
-    const { id, name, tenant, ...scope } = JSON.parse(json) as Claims;
+    const { id, name, tenant, role = 'runner', ...scope } = JSON.parse(json) as Claims;
     if (scope.expiresAtMs <= this.#clock.wallMs()) return tokenExpired(scope);
-    return success({ id, name, tenant, role: 'runner', scope });
+    return success({ id, name, tenant, role, scope });
   }
 
   #currentKeys(): Promise<Result<Keys>> {

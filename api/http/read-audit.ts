@@ -54,7 +54,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
   trace: 'traceRun',
 };
 /** The fields with which such a request names what it reads. */
-const TARGET_FIELDS = ['run', 'runId', 'trace', 'of', 'id', 'kind', 'key', 'tenant'];
+const TARGET_FIELDS = ['run', 'runId', 'trace', 'of', 'id', 'kind', 'tenant'];
 const FIELD_LENGTH_MAX = 255;
 
 /** The console repeats its reads every few seconds, so a caller's read of one target is recorded once in this time. */
@@ -63,6 +63,10 @@ const READS_MAX = 50_000;
 const TARGET_LENGTH_MAX = 600;
 
 type Reader = Pick<Session, 'node' | 'caller'>;
+
+/** A tenant's keys must not outlive an erasure, and the audit log hashes only those in the `KIND/KEY` of an actor's operation. */
+const keyFor = (operation: string | undefined, key: unknown): unknown =>
+  operation?.includes('Actor') ? key : undefined;
 
 /** Every method fails with POLICY_DENIED, or if no node answers. */
 export class ReadAudit {
@@ -78,7 +82,10 @@ export class ReadAudit {
     request: ApiRequest,
   ): Promise<Failure | undefined> {
     if (method !== 'GET' && !isReadOnly) return undefined;
-    const target = [request.name, Reflect.get(request.query ?? {}, 'key')];
+    const target = [
+      request.name,
+      request.name && keyFor(id, Reflect.get(request.query ?? {}, 'key')),
+    ];
     return this.check(request, id, target.filter(Boolean).join('/'));
   }
 
@@ -89,9 +96,13 @@ export class ReadAudit {
     if (isChange(route)) return undefined;
     const isQuery = route === 'POST /v1/queries';
     const command = isQuery ? String(body.kind) : route;
-    const named = TARGET_FIELDS.filter((field) => body[field] && !(isQuery && field === 'kind'));
-    const target = [name, ...named.map((field) => String(body[field]).slice(0, FIELD_LENGTH_MAX))];
     const operation = Object.hasOwn(COMMANDS, command) ? COMMANDS[command] : undefined;
+    const key = body.kind ? keyFor(operation, body.key) : undefined;
+    const named = TARGET_FIELDS.filter((field) => !(isQuery && field === 'kind')).map(
+      (field) => body[field],
+    );
+    const parts = key ? [body.kind, key] : [name, ...named];
+    const target = parts.map((part) => part && String(part).slice(0, FIELD_LENGTH_MAX));
     if (!operation) target.unshift(command);
     return this.check(reader, operation ?? 'readWithCommand', target.filter(Boolean).join('/'));
   }

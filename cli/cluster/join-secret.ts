@@ -11,7 +11,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
-import { inCluster, type MembersOptions } from './members.ts';
+import { inCluster, type MembersOptions, recordChanges } from './members.ts';
 
 export interface RotateOptions extends MembersOptions {
   /** In milliseconds. */
@@ -37,6 +37,8 @@ export async function rotateCommand(file: string, options: RotateOptions): Promi
   const rotated = await inCluster(options, (access) =>
     admissionOf(access).rotate(secret, options.grace),
   );
+  const [slot] = rotated.ok ? rotated.value.slots : [];
+  if (slot) await recordChanges(options, [{ type: 'join-secret.rotated', id: slot.id }]);
   const code = show(rotated, options);
   if (rotated.ok && !options.json)
     printNote('Put the new secret in the configuration of every node. They need no restart.');

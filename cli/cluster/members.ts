@@ -10,10 +10,18 @@ import {
   withClusterAccess,
 } from '../../ops/index.ts';
 import { groupDirOf } from '../../runtime/data-directory/index.ts';
+import type { MembershipChange } from '../../runtime/index.ts';
 import { settingsAmong } from '../shared/flags.ts';
-import { type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
-import { findRunning } from '../shared/running.ts';
+import {
+  type GlobalOptions,
+  printJson,
+  printLine,
+  printNote,
+  reportError,
+} from '../shared/output.ts';
+import { clientOf, findRunning } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
+import { userName } from '../shared/user-name.ts';
 
 export interface MembersOptions extends GlobalOptions, Settings {}
 
@@ -33,6 +41,23 @@ export async function inCluster<T>(
   const dataDir = groupDirOf(options.data) ?? options.data;
   const managedNats = (await findRunning(dataDir))?.nats;
   return withClusterAccess({ ...settingsAmong(options), dataDir, managedNats }, work);
+}
+
+/** These commands work without a node, but only a node can write to the audit log. */
+export async function recordChanges(
+  { data, json }: MembersOptions,
+  changes: readonly Omit<MembershipChange, 'by'>[],
+): Promise<void> {
+  const client = clientOf(data);
+  for (const change of changes) {
+    const recorded = await client.post('/v1/membership-changes', { ...change, by: userName() });
+    if (recorded.ok) continue;
+    if (!json)
+      printNote(
+        `warning: the audit log has no record of this, because no node on ${data} has answered`,
+      );
+    return;
+  }
 }
 
 export function describeDataKey(status: DataKeyStatus): string {
@@ -82,6 +107,10 @@ export async function removeCommand(
     removeMembers(access, { members, stopped, force }),
   );
   if (!removed.ok) return reportError(removed.error, json);
+  await recordChanges(
+    options,
+    removed.value.map(({ id, name }) => ({ type: 'member.removed', id, name })),
+  );
   if (removed.value.length > 0) await sleep(realTimers, TAKES_EFFECT_MS);
   if (json) printJson({ removed: removed.value });
   else {

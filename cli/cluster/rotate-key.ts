@@ -8,7 +8,7 @@ import {
   startKeyRotation,
 } from '../../ops/index.ts';
 import { printJson, printLine, printNote, reportError } from '../shared/output.ts';
-import { describeDataKey, inCluster, type MembersOptions } from './members.ts';
+import { describeDataKey, inCluster, type MembersOptions, recordChanges } from './members.ts';
 
 export interface RotateKeyOptions extends MembersOptions {
   readonly wait: boolean;
@@ -24,6 +24,7 @@ export async function rotateKeyCommand(options: RotateKeyOptions): Promise<numbe
     if (!isNew) note('A rotation is in progress already, so no other was started.');
     const status = await dataKeyStatus(access);
     invariant(status, 'a rotation has a record');
+    if (isNew) await recordChanges(options, [{ type: 'data-key.rotated', id: status.id }]);
     return wait ? follow(access, status, note) : status;
   });
   if (!rotated.ok) return reportError(rotated.error, json);

@@ -79,7 +79,7 @@ export function readClusterJson(dataDir: string): Result<ClusterJson | undefined
   } catch (thrown) {
     return failure('FILE_UNREADABLE', {
       file: join(dataDir, CLUSTER_JSON),
-      reason: reasonOf(thrown),
+      reason: (thrown as Error).message,
     });
   }
 }

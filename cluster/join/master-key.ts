@@ -19,6 +19,8 @@ export interface MasterKeySource {
 const PREFIX = 'wrapped:';
 const CONTEXT = 'skein master key 1';
 const LENGTH_MIN = 32;
+/** A key service that refuses a request may print a message, and still exit with 0. */
+const KEY_TEXT = /^[\w+/=-]+$/;
 const COMMAND_MS = 60_000;
 
 const ciphers = new Map<string, readonly SealedValues[]>();
@@ -37,11 +39,13 @@ export async function useMasterKey(
   const text = await obtain(source);
   if (!text.ok) return text;
   const keys = text.value?.trim().split(/\s*\n\s*/) ?? [];
-  const short = keys.find((key) => key.length < LENGTH_MIN || /[\0\uFFFD]/.test(key));
-  if (short !== undefined)
+  const wrong = keys.find((key) => key.length < LENGTH_MIN || !KEY_TEXT.test(key));
+  if (wrong !== undefined)
     return refuse(
       'master key',
-      short.length < LENGTH_MIN ? `a line of ${short.length} characters` : 'data that is not text',
+      wrong.length < LENGTH_MIN
+        ? `a line of ${wrong.length} characters`
+        : 'text that is neither base64 nor hexadecimal',
       `a line of at least ${LENGTH_MIN} random characters, such as \`openssl rand -base64 32\` prints`,
     );
   const { random } = realPorts;

@@ -54,7 +54,9 @@ export async function dataKeyStatus(access: ClusterAccess): Promise<DataKeyStatu
   return {
     ...status,
     percent: Math.min(99, Math.floor((100 * done) / Math.max(1, total))),
-    problem: isSilent ? 'no member is running; it continues when one starts' : (problem ?? null),
+    problem: isSilent
+      ? 'no member has worked on it for a while; a running one takes over'
+      : (problem ?? null),
   };
 }
 

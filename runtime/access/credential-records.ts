@@ -1,4 +1,4 @@
-/** Keeps what gateways report about credentials: when each API key was last used, and which credentials they refused. */
+/** Keeps what gateways report about credentials: when each API key was last used, and which credentials they refused. It also records changes of the cluster's own credentials. */
 import { hash } from 'node:crypto';
 import Type, { type Static } from 'typebox';
 import {
@@ -8,8 +8,10 @@ import {
   limitConcurrency,
   type Result,
   resultOf,
+  success,
   valueIn,
 } from '../../contracts/index.ts';
+import type { AuditEvent } from '../policy/audit-operator.ts';
 
 /** Why a gateway has refused a request. `missing` means that it had no credential. */
 export const REFUSAL_REASONS = ['missing', 'key', 'session', 'token', 'login'] as const;
@@ -49,6 +51,19 @@ export const CredentialReportSchema = Type.Object(
 /** See `CredentialReportSchema`. */
 export type CredentialReport = Static<typeof CredentialReportSchema>;
 
+/** What a command has changed directly in NATS, and who ran it. `id` names the member, the join secret or the data key. */
+export const MembershipChangeSchema = Type.Object(
+  {
+    type: Type.Enum(['member.removed', 'join-secret.rotated', 'data-key.rotated']),
+    id: Type.String({ maxLength: 64 }),
+    name: Type.Optional(Type.String({ maxLength: 255 })),
+    by: Type.String({ maxLength: 255 }),
+  },
+  closed,
+);
+/** See `MembershipChangeSchema`. */
+export type MembershipChange = Static<typeof MembershipChangeSchema>;
+
 /** The time of a revoked key's last use is deleted by its age. */
 const KEPT_MS = 400 * 86_400_000;
 const AT_ONCE = 16;
@@ -64,11 +79,22 @@ export class CredentialRecords {
   limited = 0;
   readonly #values: KeyValue;
   readonly #log: Pick<Log, 'warn'>;
+  readonly #audit: (event: AuditEvent) => Promise<void>;
   readonly #inTurn = limitConcurrency(AT_ONCE);
 
-  constructor(values: KeyValue, log: Pick<Log, 'warn'>) {
+  constructor(
+    values: KeyValue,
+    log: Pick<Log, 'warn'>,
+    audit: (event: AuditEvent) => Promise<void>,
+  ) {
     this.#values = values;
     this.#log = log;
+    this.#audit = audit;
+  }
+
+  async recordChange({ type, ...body }: MembershipChange): Promise<Result<null>> {
+    await this.#audit({ type, body });
+    return success(null);
   }
 
   /** Fails if the store does. The refusals have been counted then. */

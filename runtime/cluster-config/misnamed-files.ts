@@ -19,6 +19,8 @@ export function misnamedFilesIn(folder: string): readonly MisnamedFile[] {
   const broken = missing.filter((file) => lstatSync(file, { throwIfNoEntry: false }));
   const nameOf = new Map(missing.map((file) => [parse(file).name, basename(file)]));
   const nearMisses = readdirSync(folder).flatMap((name) => {
+    // Skein's own file resembles api-keys.json.
+    if (name === 'data-keys.json') return [];
     const stem = name.replace(CONFIG_EXTENSION, '');
     const meant =
       stem === name ? undefined : nameOf.get(nearest(stem.toLowerCase(), nameOf.keys()) ?? '');

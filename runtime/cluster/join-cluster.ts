@@ -56,6 +56,7 @@ import {
 } from '../../transport/index.ts';
 import {
   checkClusterFormat,
+  isInterimFormat,
   isUpgrading,
   nodeDirsIn,
   pendingFormat,
@@ -137,6 +138,19 @@ export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<
     });
   const plan = planJoin(options);
   if (!plan.ok) return plan;
+  const format = pendingFormat(dataDir);
+  if (
+    masterKey.value !== undefined &&
+    plan.value.stored &&
+    format.ok &&
+    isInterimFormat(format.value)
+  )
+    return failure('ARGUMENT_INVALID', {
+      argument: 'master key',
+      found:
+        'one during an upgrade, after which the previous release could not open the directory again',
+      expected: 'none until `skein upgrade finalize` has been run',
+    });
   const wrapped = masterKey.value === undefined ? undefined : rewrapKeys(dataDir);
   if (wrapped?.ok === false) return wrapped;
   const createdFiles = [CLUSTER_JSON, ALL_MEMBERS, OWN_LIST].filter(

@@ -152,6 +152,9 @@ withNats.it(
       START_MS,
     );
     expect(await messagesOpenedBy(nats, 'default', secret)).toEqual([]);
+    const changes = await a.run('audit', '--limit=1000');
+    for (const type of ['member.removed', 'join-secret.rotated', 'data-key.rotated'])
+      expect(changes).toContain(type);
     expect((await removed.start()).stderr).toContain('NOT_A_MEMBER');
     expect(fileIn(removed, 'data-keys.json').keys).toEqual([]);
 

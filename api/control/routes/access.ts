@@ -3,6 +3,7 @@ import Type from 'typebox';
 import {
   CredentialReportSchema,
   KeyNamesSchema,
+  MembershipChangeSchema,
   SessionGrantSchema,
   TokenHashSchema,
 } from '../../../runtime/index.ts';
@@ -36,6 +37,10 @@ export const ACCESS_ROUTES: readonly Route[] = [
   }),
   post('/v1/credential-reports', CredentialReportSchema, {
     node: ({ credentials }, { body }) => credentials.report(body),
+    group: oneNode,
+  }),
+  post('/v1/membership-changes', MembershipChangeSchema, {
+    node: ({ credentials }, { body }) => credentials.recordChange(body),
     group: oneNode,
   }),
   post('/v1/key-uses', closed({ keys: KeyNamesSchema }), {

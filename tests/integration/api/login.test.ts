@@ -190,6 +190,8 @@ describe('a session', () => {
       }).then((response) => response.text());
     await command({ method: 'POST', path: '/v1/queries', body: { kind: 'run', run: id } });
     await command({ method: 'GET', path: '/v1/status' });
+    const actor = { kind: 'cart', key: 'a-private-key', tenant: 'default', isOperator: true };
+    await command({ method: 'POST', path: '/v1/actor-queries/failures', body: actor });
     await world.call(token, '/v1/tenant/keys', { name: 'k' }, { 'skein-tenant': 'tea' });
     const records = (await auditText()).split('\n').filter((line) => line.includes(session.id));
     const count = (...parts) =>
@@ -199,6 +201,7 @@ describe('a session', () => {
     expect(count('getResult', id, 'ada@example.com')).toBe(1);
     expect(count('"getRun"', id)).toBe(1);
     expect(count('/v1/status')).toBe(0);
+    expect([count('listFailedTurns', 'cart'), count('a-private-key')]).toEqual([1, 0]);
     expect(count('key.created', `ada@example.com (session ${session.id})`)).toBe(1);
   });
 });

@@ -10,10 +10,11 @@ import {
   readCredentials,
   readKeyRing,
 } from '../../../cluster/index.ts';
-import { valueIn } from '../../../contracts/index.ts';
+import { DATA_FORMAT, valueIn } from '../../../contracts/index.ts';
 import { NODE_FEATURES } from '../../../features/index.ts';
 import { realPorts } from '../../../host/index.ts';
-import { keySeedOf } from '../../../runtime/data-directory/index.ts';
+import { misnamedFilesIn } from '../../../runtime/cluster-config/misnamed-files.ts';
+import { keySeedOf, writeMarker } from '../../../runtime/data-directory/index.ts';
 import { joinGuardReader, joinOrCreateCluster, memberEntryOf } from '../../../runtime/index.ts';
 import { keyText, newSeed } from '../../../transport/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
@@ -88,6 +89,10 @@ withNats.describe("a directory's keys", () => {
       return [secret, seed, dataKey].filter((key) => text.includes(key)).length;
     };
     expect(exposed()).toBe(3);
+    expect(misnamedFilesIn(member.dataDir)).toEqual([]);
+    writeMarker(member.dataDir, { format: DATA_FORMAT - 1 });
+    expect(await member.visit({ masterKey: FIRST })).toContain('skein upgrade finalize');
+    writeMarker(member.dataDir, { format: DATA_FORMAT });
     expect(await member.visit({ masterKeyCommand: `echo ${FIRST}` })).toBeUndefined();
     expect(exposed()).toBe(0);
     expect(await member.visit()).toContain('Pass --master-key-file');
@@ -107,6 +112,7 @@ withNats.describe("a directory's keys", () => {
     [{ masterKeyCommand: 'true' }, 'a line of 0 characters'],
     [{ masterKeyCommand: 'echo sealed >&2; exit 3' }, 'it exited with code 3: sealed'],
     [{ masterKeyCommand: `echo ${FIRST}; exit 3` }, 'it exited with code 3)'],
+    [{ masterKey: '{"errors":["permission denied: invalid token"]}' }, 'neither base64'],
     [{ masterKeyFile: '/no/such/file' }, '/no/such/file'],
     [{ masterKey: FIRST, masterKeyFile: 'key' }, 'several sources'],
   ])('are not created with the master key %j', async (source, reason) => {

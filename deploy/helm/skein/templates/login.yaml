@@ -1,3 +1,6 @@
+{{- if and (.Values.http.loginSecret).secretName (not .Values.http.login) }}
+{{- fail "http.loginSecret has no effect without http.login." }}
+{{- end }}
 {{- with .Values.http.login }}
 {{- if hasKey . "clientSecret" }}
 {{- fail "http.login.clientSecret would be visible in a ConfigMap. Store it in a Secret, and set http.loginSecret.secretName." }}
