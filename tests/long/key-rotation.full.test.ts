@@ -116,6 +116,7 @@ withNats.it(
     await removed.stop();
     const audited = await a.run(...audit);
     expect(audited).toContain('deploy');
+    const removedAt = new Date().toISOString();
     await a.run('members', 'remove', 'removed');
 
     await a.run('join-secret', 'rotate', second);
@@ -126,7 +127,11 @@ withNats.it(
     const secret = bytesOf(fileIn(removed, 'cluster.json').secret);
     expect((await messagesOpenedBy(nats, 'default', secret)).length).toBeGreaterThan(200);
 
+    expect(await a.run(...rotate, '--no-wait')).toContain('is being passed to the members');
     const stopLoad = startLoad(tea);
+    const changes = await a.run('audit', '--limit=1000', `--since=${removedAt}`);
+    for (const type of ['member.removed', 'join-secret.rotated', 'data-key.rotated'])
+      expect(changes).toContain(type);
     const rotated = skein(rotate, a.data);
     const members = await openTestState(nats, 'MEMBERS', { cluster: 'default' });
     const { by } = await until(
@@ -152,9 +157,6 @@ withNats.it(
       START_MS,
     );
     expect(await messagesOpenedBy(nats, 'default', secret)).toEqual([]);
-    const changes = await a.run('audit', '--limit=1000');
-    for (const type of ['member.removed', 'join-secret.rotated', 'data-key.rotated'])
-      expect(changes).toContain(type);
     expect((await removed.start()).stderr).toContain('NOT_A_MEMBER');
     expect(fileIn(removed, 'data-keys.json').keys).toEqual([]);
 

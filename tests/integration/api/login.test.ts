@@ -190,7 +190,13 @@ describe('a session', () => {
       }).then((response) => response.text());
     await command({ method: 'POST', path: '/v1/queries', body: { kind: 'run', run: id } });
     await command({ method: 'GET', path: '/v1/status' });
-    const actor = { kind: 'cart', key: 'a-private-key', tenant: 'default', isOperator: true };
+    const actor = {
+      kind: 'cart',
+      key: 'a-private-key',
+      tenant: 'default',
+      isOperator: true,
+      sinceMs: 0,
+    };
     await command({ method: 'POST', path: '/v1/actor-queries/failures', body: actor });
     await world.call(token, '/v1/tenant/keys', { name: 'k' }, { 'skein-tenant': 'tea' });
     const records = (await auditText()).split('\n').filter((line) => line.includes(session.id));

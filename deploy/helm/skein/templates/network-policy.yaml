@@ -1,7 +1,4 @@
 {{- $policy := .Values.networkPolicy | default dict }}
-{{- if and (not $policy.enabled) (or $policy.httpFrom $policy.metricsFrom $policy.egress) }}
-{{- fail "The rules in networkPolicy have no effect without networkPolicy.enabled." }}
-{{- end }}
 {{- if $policy.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
