@@ -57,7 +57,7 @@ import { starting } from './readiness.ts';
 import { acceptNewCode } from './run-aliases.ts';
 import type { ActorRepairs } from './services/actor-repairs.ts';
 import type { NodeActors } from './services/durable-actors.ts';
-import { GatewaySupport } from './services/gateway-support.ts';
+import { GatewaySupport, tokenKeyFrom } from './services/gateway-support.ts';
 import { NodeCode } from './services/node-code.ts';
 import { RegistryCommands } from './services/registry-commands.ts';
 import { runStreams } from './services/run-streams.ts';
@@ -174,8 +174,9 @@ export class RunningNode implements SkeinNode {
       this.system.log,
       auditTo(opened.stores.journal, this.system.log),
     );
-    const secrets = opened.cluster?.keysInUse ?? (() => [opened.secret.seed]);
-    this.gateway = new GatewaySupport(secrets, () => this.actors, this.system, {
+    const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
+    const tokenKeys = opened.cluster?.tokenKeys ?? (() => [tokenKey]);
+    this.gateway = new GatewaySupport(tokenKeys, () => this.actors, this.system, {
       readStream,
       reserveRunId: () => parts.runs.reserveRunId(),
       deliver: (delivery) => parts.workflows.deliveries().deliver(delivery),

@@ -175,10 +175,10 @@ export interface SkeinNode {
   readonly tenants: NodeTenants;
   /** @internal Serves the tokens and subscriptions of HTTP gateways. */
   readonly gateway: GatewaySupport;
-  /** @internal The sessions of people who have logged in. */
-  readonly sessions: Sessions;
-  /** @internal What gateways report about credentials. */
-  readonly credentials: CredentialRecords;
+  /** @internal The sessions of people who have logged in. Skein always sets it. */
+  readonly sessions?: Sessions;
+  /** @internal What gateways report about credentials. Skein always sets it. */
+  readonly credentials?: CredentialRecords;
   /** @internal The routes that the optional features add to the control socket. */
   readonly featureRoutes: () => Promise<readonly NodeRoute<SkeinNode>[]>;
   /** Describes the damaged files that `recoverJournal` quarantined at startup. */

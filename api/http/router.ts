@@ -398,7 +398,8 @@ export function createRouter(options: RouterOptions): Router {
     if (!found) return noRoute(response, path, guarded.methodsOf(path));
     const { role, takesToken } = found.route;
     if (scope && !takesToken) return outOfScope(scope, `${method} ${found.route.path}`);
-    if (!hasRole(has, role)) return failure('ROLE_MISSING', { role, has });
+    // What a token allows is in its scope, which the route checks.
+    if (!scope && !hasRole(has, role)) return failure('ROLE_MISSING', { role, has });
     const id = takeId(response.req, found);
     if (!id.ok) return id;
     // Only a POST causes work. A GET can be a stream that lasts for days.

@@ -75,6 +75,7 @@ import {
   writeNodeKey,
 } from '../data-directory/index.ts';
 import type { ClusterMembership, NodeOptions } from '../node-options.ts';
+import { tokenKeyFrom } from '../services/gateway-support.ts';
 import { checkStorageSizes } from './check-storage-sizes.ts';
 import { joinOrCreateCluster, memberEntryOf } from './join-cluster.ts';
 import type { DelegationStatus } from './node-delegation.ts';
@@ -121,8 +122,10 @@ export interface Cluster {
   readonly slowConsumers?: (() => SlowConsumerCount) | undefined;
   /** Starts to adjust and report the replicas of the cluster's streams. */
   readonly monitorReplicas?: () => ReplicaMonitor;
-  /** Returns the current data key, followed by any other that a rotation in progress still involves. */
-  readonly keysInUse?: () => readonly Uint8Array[];
+  /** The key that signs actor tokens in a cluster without `tokenKeys`. It is the same on all members. */
+  readonly tokenKey?: Uint8Array;
+  /** Returns the key that signs actor tokens, followed by any other that a rotation in progress still accepts. */
+  readonly tokenKeys?: () => readonly Uint8Array[];
   /** Returns what the last check of the node's membership has found. */
   readonly membership?: () => MembershipReport;
   /** Returns whether another process has started with this node's key. */
@@ -359,7 +362,7 @@ function openSharedParts(
         isBehind,
       ),
     book: new KnownKeys(members),
-    keysInUse: () => dataKeys.list({ inUse: true }),
+    tokenKeys: () => dataKeys.list({ inUse: true }).map(tokenKeyFrom),
     operatorOf: (node) => members.operatorOf(node),
     nameOf: (node) => members.nameOf(node),
     nodes: () => members.nodes(),

@@ -245,10 +245,10 @@ function gatewayReadings({ node }: ObservedParts): readonly Reading[] {
     ['skein_actor_subscriptions_dropped_total', slow, { reason: 'slow' }],
     ['skein_actor_subscriptions_dropped_total', refused, { reason: 'limit' }],
     ...Array.from(
-      node.credentials.refused,
+      node.credentials?.refused ?? new Map(),
       ([reason, count]): Reading => ['skein_http_credentials_refused_total', count, { reason }],
     ),
-    ['skein_http_address_limited_total', node.credentials.limited],
+    ['skein_http_address_limited_total', node.credentials?.limited ?? 0],
   ];
 }
 

@@ -48,8 +48,8 @@ const NO_HOST_CODES: ReadonlySet<string> = new Set(['SKILL_NOT_FOUND', 'VIRTUAL_
 const POLL_ENDED = new Error('the poll ended');
 
 /** Derives the key that signs actor tokens from the cluster's data key, or from a single node's key. */
-const tokenKeyFrom = (secret: Uint8Array): string =>
-  Buffer.from(hkdfSync('sha256', secret, '', 'skein actor tokens 1', 32)).toString('base64url');
+export const tokenKeyFrom = (secret: Uint8Array): Uint8Array =>
+  new Uint8Array(hkdfSync('sha256', secret, '', 'skein actor tokens 1', 32));
 
 export class GatewaySupport {
   /** Returns the ID for a run that the caller starts at once, so that its client can learn it first. */
@@ -57,7 +57,7 @@ export class GatewaySupport {
   /** Sends a request to a run as `ctx.runs` does, so that it takes effect once. */
   readonly deliver: RunDeliveries['deliver'];
   readonly readStream: ReadStream;
-  readonly #secrets: () => readonly Uint8Array[];
+  readonly #tokenKeys: () => readonly Uint8Array[];
   readonly #actors: () => ActorLocator;
   readonly #ports: Pick<Ports, 'clock' | 'timers'>;
   readonly #gateways = new Map<string, { readonly open: number; readonly atMs: number }>();
@@ -65,7 +65,7 @@ export class GatewaySupport {
   #refused = 0;
 
   constructor(
-    secrets: () => readonly Uint8Array[],
+    tokenKeys: () => readonly Uint8Array[],
     actors: () => ActorLocator,
     ports: Pick<Ports, 'clock' | 'timers'>,
     runs: Pick<GatewaySupport, 'reserveRunId' | 'deliver' | 'readStream'>,
@@ -73,7 +73,7 @@ export class GatewaySupport {
     this.reserveRunId = runs.reserveRunId;
     this.deliver = runs.deliver;
     this.readStream = runs.readStream;
-    this.#secrets = secrets;
+    this.#tokenKeys = tokenKeys;
     this.#actors = actors;
     this.#ports = ports;
   }
@@ -85,7 +85,7 @@ export class GatewaySupport {
 
   /** Returns the keys whose tokens are valid. The first signs new ones, and the others exist only during a rotation. */
   tokenKeys(): readonly string[] {
-    return this.#secrets().map(tokenKeyFrom);
+    return this.#tokenKeys().map((key) => Buffer.from(key).toString('base64url'));
   }
 
   /** Returns the next events, or none after `waitMs`. Fails as `NodeActors.locate` and `ActorQueries` do. */

@@ -125,7 +125,11 @@ const operationsIn = (answers) => [...new Set(answers.map(({ route }) => route.o
 const showing = (answers) => operationsIn(answers.filter(({ text }) => text.includes('victim')));
 const stateOfVictim = () =>
   Promise.all([
-    victim.status(),
+    // These requests themselves use the victim's key.
+    victim.status().then((status) => ({
+      ...status,
+      keys: status.keys.map(({ lastUsed: _, ...key }) => key),
+    })),
     victim.deployments.list(),
     victim.secrets.list(),
     victim.schedules.list(),

@@ -31,6 +31,8 @@ it('closes a response of events whose credential has been revoked', async () => 
   isAuthorized = false;
   await vi.advanceTimersByTimeAsync(15_000);
   expect(response.destroyed).toBe(true);
+  // Real timers share a clock reading until an immediate clears it, which must not be left to the fake ones.
+  await vi.advanceTimersByTimeAsync(1);
   vi.useRealTimers();
   lines.end();
   await sent;

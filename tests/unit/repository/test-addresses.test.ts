@@ -30,6 +30,7 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
     'tests/conformance/log-suite.ts',
     'tests/drills/clients/standards/generated.js',
     'tests/drills/clients/standards/globals.js',
+    'tests/e2e/deploy/chart-admission.test.ts',
     'tests/e2e/deploy/manifests.test.ts',
     'tests/e2e/deploy/node-http.test.ts',
     'tests/integration/api/actor-tokens.test.ts',
