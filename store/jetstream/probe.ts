@@ -102,8 +102,12 @@ async function probeOnce(probe: JetStreamProbe): Promise<Result<JetStreamProbeRe
     return success(best);
   } catch (thrown) {
     const refused = refuse(`${step}: ${reasonOf(thrown)}`);
+    // Only a stream's leader receives writes, and the client reports a write that nobody receives as a disabled JetStream.
+    const isUnreceived =
+      step === 'compare-and-set' && Object(thrown).name === 'JetStreamNotEnabled';
     // A single server holds no elections.
-    const hasNoLeader = Boolean(nats.connection.info?.cluster) && isElection(thrown);
+    const hasNoLeader =
+      Boolean(nats.connection.info?.cluster) && (isElection(thrown) || isUnreceived);
     return hasNoLeader ? withDetails(refused.error, { hasNoLeader }) : refused;
   }
 }

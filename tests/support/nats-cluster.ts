@@ -217,9 +217,11 @@ async function untilPlaceable(urls: string[]): Promise<void> {
     const name = `READY_${randomUUID()}`;
     let failure: unknown;
     const isPlaced = (): Promise<unknown> =>
-      streams.add({ name, num_replicas: urls.length }).catch((thrown: unknown) => {
-        failure = thrown;
-      });
+      streams
+        .add({ name, num_replicas: urls.length, max_bytes: 65_536 })
+        .catch((thrown: unknown) => {
+          failure = thrown;
+        });
     await until('JetStream is ready', isPlaced, 60_000).catch((cause: Error) => {
       throw new Error(`${cause.message}: ${failure}`, { cause });
     });

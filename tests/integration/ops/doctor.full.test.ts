@@ -154,7 +154,8 @@ describe('the doctor finds the failing layer', () => {
       await servers.kill(0);
       expect(verdictOf(await diagnose({ access }), 'jetstream')).toBe('ok');
       await servers.kill(1);
-      expect((await diagnose({ access })).failing).toMatchObject({
+      const { failing } = await diagnose({ access });
+      expect(failing, failing?.found).toMatchObject({
         layer: 'jetstream',
         advice: expect.stringContaining('a majority of the NATS servers'),
       });

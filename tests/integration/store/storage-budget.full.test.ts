@@ -16,8 +16,10 @@ const STRICT_ACCOUNT = {
 
 /** Returns a function that starts the budget of three nodes at once, and returns the streams. */
 async function serve(servers: number, options: NatsClusterOptions) {
-  const { urls, close } = await startNatsCluster(servers, options);
+  const { urls, close, ready } = await startNatsCluster(servers, options);
   onTestFinished(close);
+  // Until the leader has heard from every server, a new stream gets one replica, and the others later.
+  await ready();
   const nats = await dialTest(urls.join());
   onTestFinished(nats.close);
   const { log } = recordingLog();
