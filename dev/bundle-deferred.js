@@ -36,7 +36,8 @@ const GROUPS = {
     'runtime/cluster/*.ts',
     '!runtime/cluster/{node-names,node-virtual,open-node-log,witness-actor}.ts',
   ],
-  'store-backup': ['store/{backup,rotation}/*.ts', '!store/backup/last-backup.ts'],
+  'store-backup': ['store/backup/*.ts', '!store/backup/last-backup.ts'],
+  'store-rotation': ['store/rotation/*.ts'],
   operations: [
     'ops/{backup,doctor,groups,members,nuke,validate}/*.ts',
     // An entry point reads its exports when it loads, and `skein` exports `equalNodes`.
