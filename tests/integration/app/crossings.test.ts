@@ -89,12 +89,15 @@ withNats.describe('in a cluster', () => {
     await until('each node has a shard of the replica', () => Object.values(nodes).every(hasShard));
     for (const node of Object.values(nodes)) {
       const run = () => crossings.during(() => complete(app, idOwnedBy(node)));
-      // The gateways and the application learn of the owners in the background.
-      await until('a run goes straight to its owner', async () => {
-        const { supervisor, peers } = await run();
-        return supervisor + peers === 0;
+      // The gateways and the application learn of the owners in the background, and until then a run is direct only by chance.
+      const direct = [];
+      await until('five runs in a row go straight to their owner', async () => {
+        const counts = await run();
+        if (counts.supervisor + counts.peers > 0) direct.length = 0;
+        else direct.push(counts);
+        return direct.length === 5;
       });
-      expectAtMost(await run(), limits);
+      expectAtMost(direct.at(-1), limits);
     }
   }
 
