@@ -4,6 +4,7 @@
  * must not contain line comments.
  */
 import { compileFunction } from 'node:vm';
+import { ACTOR_RUNS } from './actor-runs.ts';
 import { ACTOR_STATE } from './actor-state.ts';
 import { ACTOR_STORAGE, GUEST_LIMITS } from './actor-storage.ts';
 import { GUEST_SPLIT_CHARACTERS } from './split-characters.ts';
@@ -32,7 +33,7 @@ const unshared = (value, parents = []) => {
   return copy;
 };
 
-${ACTOR_STATE}
+${ACTOR_STATE}${ACTOR_RUNS}
 const validated = async (schema, value, pointer) => {
   const result = await schema['~standard'].validate(value);
   if (!result.issues) return result.value;
@@ -69,9 +70,6 @@ const reminderTime = (time) => {
   const found = isObject(time) ? 'a time with the fields [' + names.join(', ') + ']' : 'the time ' + String(time);
   throw new InvalidValue('/reminders', found, '{ afterMs } or { everyMs }, and the payload as the third argument');
 };
-
-const workflowName = (workflow) => (isObject(workflow) ? workflow.name : workflow);
-const runAddress = (run) => (isObject(run) ? { ...run, workflow: workflowName(run.workflow) } : run);
 
 const stoppedBy = (stopped) => ({ reply: null, state: {}, reminders: [], passivate: false, erase: false, stopped });
 
@@ -173,11 +171,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
       const published = wanted.events?.length ?? 0;
       return track(read({ lastEvent: true }).then((last) => last + published));
     },
-    runs: {
-      start: (workflow, input, options) => ask({ action: 'start', workflow: workflowName(workflow), input, options }),
-      signal: (run, name, value) => ask({ action: 'signal', run: runAddress(run), name, value }),
-      cancel: (run) => ask({ action: 'cancel', run: runAddress(run) }),
-    },
+    runs: runsOf(ask),
     send: (to, key, type, payload) => {
       checkOpen();
       (wanted.messages ??= []).push({ kind: isObject(to) ? to.kind : to, key, type, payload: payload === undefined ? undefined : copyOf(payload, '/messages/' + type) });
