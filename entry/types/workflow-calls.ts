@@ -1,0 +1,76 @@
+/** The options, inputs and results of the calls that a workflow makes. */
+import type { InputOf, ReplyOf } from '../actor.ts';
+
+/** A number of milliseconds, or a number with a unit, such as `'500ms'`, `'30s'` or `'3d'`. */
+export type Duration = number | `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
+
+/** The side effects of a call, which decide whether it is repeated after a crash. */
+export type Effects = 'none' | 'read' | 'idempotent' | 'once';
+
+/** The options of one call. */
+export interface CallOptions {
+  /** Retries a failed call with exponential backoff. It needs `attempts`, `for` or both. */
+  readonly retry?: {
+    /** The most attempts, including the first. */
+    readonly attempts?: number;
+    /** How long the retries go on, from the start of the first attempt. */
+    readonly for?: Duration;
+    readonly minMs?: number;
+    readonly maxMs?: number;
+    readonly jitterRatio?: number;
+  };
+  /** The timeout of one attempt. Default: 10 minutes, or a year with `heartbeatTimeout`. Only a tool can have more than 10 minutes. */
+  readonly timeout?: Duration;
+  /** Times out an attempt of a tool that calls neither `ctx.heartbeat` nor `ctx.emit` for this long. At least 1 s. */
+  readonly heartbeatTimeout?: Duration;
+  /**
+   * Cancels the call, which then rejects with the signal's reason. An attempt that is executing finishes
+   * first, so the call still resolves if that has taken effect.
+   */
+  readonly signal?: AbortSignal;
+  /** Verifies the result of a sandboxed skill by re-execution, as in a plan. */
+  readonly verify?: {
+    readonly replicas?: number;
+    readonly quorum?: number;
+    readonly confidence?: number;
+    /** With `place: { worker: true }`: the number of operators whose workers must agree. */
+    readonly operators?: number;
+  };
+  /** The nodes that may execute a skill, as in a plan. */
+  readonly place?: {
+    readonly labels?: Readonly<Record<string, string>>;
+    readonly elsewhere?: boolean;
+    /** Sends the call to a worker, an untrusted machine outside the cluster. */
+    readonly worker?: boolean;
+  };
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: A call without a definition has no known type.
+export type Untyped = any;
+export type UntypedCalls = Readonly<Record<string, (input?: Untyped) => Untyped>>;
+type FunctionOf<Callee> = Callee extends { readonly run: infer Run } ? Run : Callee;
+export type CallInput<Callee> =
+  FunctionOf<Callee> extends (...all: infer All) => unknown
+    ? All extends []
+      ? undefined
+      : All[0]
+    : never;
+export type CallOutput<Callee> =
+  FunctionOf<Callee> extends (...all: never[]) => infer Output ? Awaited<Output> : never;
+export type ChildOptions = Pick<CallOptions, 'timeout' | 'signal'> & {
+  readonly inheritLabels?: boolean;
+};
+export type Arguments<Input, Options> = [Input] extends [never]
+  ? [input?: undefined, options?: Options]
+  : undefined extends Input
+    ? [input?: Input, options?: Options]
+    : [input: Input, options?: Options];
+
+/** The methods of one actor, as a workflow calls them. */
+export type ActorCalls<Actor> = Actor extends { readonly methods: infer Methods }
+  ? {
+      readonly [Name in keyof Methods]: (
+        ...call: Arguments<InputOf<Actor, Name>, Pick<CallOptions, 'retry' | 'timeout' | 'signal'>>
+      ) => Promise<ReplyOf<Actor, Name>>;
+    }
+  : never;
