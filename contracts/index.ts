@@ -280,6 +280,18 @@ export {
   type CodeLog,
   codePositionIn,
 } from './runs/code-protocol.ts';
+export {
+  describeEventFilter,
+  EVENT_CURSORS_MAX,
+  EVENT_WAIT,
+  type EventCursors,
+  type EventFilter,
+  type EventMatch,
+  type EventWaitOptions,
+  filterKeyOf,
+  type ReceivedEvent,
+  SEEN_EVENTS_MAX,
+} from './runs/event-waits.ts';
 export type { GoalOptions, GoalOutcome, PlannedGoal, PlanningReport } from './runs/goal.ts';
 export { checkIdempotencyKey, generatedKey, keyReused } from './runs/idempotency.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './runs/plan.ts';
@@ -443,6 +455,7 @@ export { nearest } from './text/nearest.ts';
 export { escapeLoneSurrogates, printable } from './text/printable.ts';
 export { characterAt, pointerTo, positionAt } from './text/text-position.ts';
 export { activeTrace, keepingMark } from './tracing/active-trace.ts';
+export { eventChainLength, withChainedEvent } from './tracing/event-chain.ts';
 export { handlesFailure, markedAsHandler } from './tracing/failure-mark.ts';
 export { type IdSource, idSourceOf } from './tracing/id-source.ts';
 export type { TraceContext, TraceHeaders } from './tracing/trace-context.ts';

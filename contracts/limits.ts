@@ -288,6 +288,15 @@ export const LIMITS = {
   movedValueBytes: 64 * KIB,
   /** The payload of a published event. */
   eventPayloadBytes: MIB,
+  /** How long after its acceptance an event can reach a run that only then starts to wait for it. */
+  recentEventMs: 3_600_000,
+  /** The events that a tenant keeps for such runs. Beyond this number or `recentEventBytes`, the oldest are dropped. */
+  recentEvents: 10_000,
+  recentEventBytes: 8 * MIB,
+  /** The different sets of paths in `match` with which the runs of a tenant wait for one event name. */
+  eventMatchShapes: 32,
+  /** The events of workflows and actors in one chain, where each is caused by the one before. */
+  eventChain: 100,
   /** The body of a webhook request. GitHub sends up to 25 MB. */
   webhookBodyBytes: 25 * MIB,
   /** The recent deliveries that a webhook keeps. Half of them are those that started nothing. */
@@ -297,7 +306,7 @@ export const LIMITS = {
   /** The default of a tenant's limit `schedules`. */
   tenantSchedules: 10_000,
   tenantWebhooks: 100,
-  /** All schedules of a tenant, and separately its waiting events. Each must fit `actorStorageBytes`. */
+  /** All schedules of a tenant, and separately its waiting events with the waits for events. Each must fit `actorStorageBytes`. */
   tenantTriggerBytes: 90 * MIB,
   /** Virtual actor types per node. Each has its own partitions. */
   virtualKinds: 100,

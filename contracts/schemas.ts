@@ -33,6 +33,8 @@ export {
   isReservedLabel,
   type RunsRequest,
   readRunsRequest,
+  refuseFailureEvent,
+  refuseLargePayload,
   refuseReservedLabels,
   refuseStartSignal,
   StartSignalSchema,

@@ -655,6 +655,11 @@ export interface TurnContext {
     ) => void;
     readonly signal: (run: RunAddress, name: string, value?: unknown) => void;
     readonly cancel: (run: RunAddress) => void;
+    /**
+     * Publishes an event of the tenant, which starts its subscribers and wakes the runs that wait for it. An event
+     * with the name and `id` of an earlier one is dropped. Default: each call has an ID of its own.
+     */
+    readonly publish: (name: string, payload?: unknown, options?: { readonly id?: string }) => void;
   };
 }
 

@@ -70,6 +70,7 @@ export { type ErasedRun, RunEraser } from './erasure/run-eraser.ts';
 export { FlowControl } from './flow/flow-control.ts';
 export { GATE_KIND } from './flow/gate-actor.ts';
 export { type Difference, differences, firstDifference } from './history/differences.ts';
+export { stepOfNotice } from './history/event-notices.ts';
 export type { RunEvent, RunStarted } from './history/events.ts';
 export { isTransient } from './history/events.ts';
 export type { Forked, ForkRun } from './history/fork-run.ts';
@@ -168,6 +169,7 @@ export {
   type RunOperation,
 } from './requests/run-operations.ts';
 export { isDelay } from './requests/send-request.ts';
+export { deliverWaitNotice } from './requests/wait-notices.ts';
 export { followStream } from './streams/follow-stream.ts';
 export {
   type ReadStream,
@@ -189,6 +191,7 @@ export {
   eventsActor,
   startSubscribers,
 } from './triggers/events-actor.ts';
+export { refuseMisspeltEvent } from './triggers/misspelt-events.ts';
 export { lastRunView } from './triggers/occurrences.ts';
 export { packPayload } from './triggers/packed-payload.ts';
 export { schedulesActor } from './triggers/schedules-actor.ts';
@@ -200,6 +203,17 @@ export {
   type Subscriber,
   type TriggerParts,
 } from './triggers/triggered-start.ts';
+export { EventMatcher, emptyMatcher } from './triggers/waits/event-matcher.ts';
+export { outlineOf } from './triggers/waits/filters.ts';
+export {
+  type EventFromCode,
+  isWaitNotice,
+  type KeptErasure,
+  type RunEvents,
+  type WaitAnswer,
+  type WaitRelease,
+  type WaitRequest,
+} from './triggers/waits/messages.ts';
 export { CALLBACK_PATH } from './workflow/callbacks.ts';
 export { answerCallback, callbackAt } from './workflow/complete-callback.ts';
 export { BUSINESS_KEY_LABEL, FIRST_LABEL, PARENT_LABEL } from './workflow/definition.ts';

@@ -25,8 +25,10 @@ import {
   type ConnectedTools,
   currentWaitsOf,
   deliverFromActor,
+  deliverWaitNotice,
   FlowControl,
   failureRules,
+  isWaitNotice,
   type NodeApprovals,
   NodeRuns,
   PartitionedRuns,
@@ -302,6 +304,7 @@ export class NodeParts {
       (tenant) => this.#stopped({ tenant: tenant as TenantId }) !== undefined,
     );
     this.connected = openConnectedTools(base, this);
+    this.triggers = openTriggers(this, node, (filter) => node.query({ kind: 'runs', ...filter }));
     this.workflows = {
       ...openWorkflows(
         base,
@@ -316,8 +319,8 @@ export class NodeParts {
       limiter: this.limits.limiter,
       deliveries: () => this.clusterRuns ?? this.#localControl,
       publicUrl: () => publicUrlOf(base.options, this.endpoints),
+      events: this.triggers.forRuns,
     };
-    this.triggers = openTriggers(this, node, (filter) => node.query({ kind: 'runs', ...filter }));
     this.usage = openUsage(this);
     this.runs = this.#openRuns();
     this.#localControl = this.#openControl();
@@ -364,6 +367,11 @@ export class NodeParts {
   readonly sendToRuns = async (message: unknown): Promise<Result<void>> => {
     if (!this.hasResumedRuns) return failure('OVERLOADED', { reason: 'the node is starting' });
     if (isFailureNotice(message)) return this.triggers.failures.actorFailing(message);
+    if (isWaitNotice(message))
+      return deliverWaitNotice(message, {
+        deliver: (delivery) => this.workflows.deliveries().deliver(delivery),
+        release: this.workflows.events.release,
+      });
     const { options, opened, main } = this.base;
     const { effects, rules } = this.services;
     return deliverFromActor(message as RunMessage, {

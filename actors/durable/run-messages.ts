@@ -55,6 +55,8 @@ export function refuseUnknownWorkflows(
 
 /** Each address has its own queue, so a request that must wait holds up none for another run. */
 function addressOf(request: RunsRequest): readonly unknown[] {
+  // No workflow has a name with a space, so the events of one name have a queue of their own.
+  if (request.action === 'publish') return [`event ${request.name}`];
   if (request.action === 'start') return [request.workflow, request.options?.key];
   return typeof request.run === 'string' ? [request.run] : [request.run.workflow, request.run.key];
 }
@@ -76,11 +78,12 @@ export function sendRunRequests(
       correlationId: trace?.correlationId ?? newCorrelationId(random),
     };
     const key = hash('sha256', JSON.stringify([address, ...addressOf(request)]), 'base64url');
+    const startsRuns = request.action === 'start' || request.action === 'publish';
     send?.({ kind: RUNS_KIND, key }, request.action, {
       request,
       sender,
       callerTrace: trace ? causedBy(trace, callerTrace) : callerTrace,
-      ...(request.action === 'start' && context && { context }),
+      ...(startsRuns && context && { context }),
       ...(request.action === 'start' &&
         code.deployment && { deployment: { ...code.deployment, workflows: [] } }),
     } satisfies RunMessage);

@@ -83,7 +83,7 @@ export interface RunsSender {
 /** A use of `ctx.runs`, as the policy and approvers see it. */
 export interface RunsAction {
   readonly name: string;
-  readonly workflow: string;
+  readonly resource: { readonly type: 'Workflow' | 'Event'; readonly id: string };
   readonly attributes: Readonly<Record<string, string>>;
   readonly request: Json;
 }
@@ -202,7 +202,7 @@ export class LocalCalls {
 
   /** Checks a request for another run. Fails with HALTED, POLICY_DENIED or APPROVAL_*. */
   async authorize(
-    { name, workflow, attributes, request }: RunsAction,
+    { name, resource, attributes, request }: RunsAction,
     { principal, tenant, skill, task, correlationId }: RunsSender,
     signal: AbortSignal,
   ): Promise<Result<unknown>> {
@@ -220,7 +220,7 @@ export class LocalCalls {
     };
     const allowed = await guardedAction(
       { name, args: [request], tenant, skill, idempotencyKey, signal, onEgress: () => undefined },
-      { resource: { type: 'Workflow', id: workflow }, attributes },
+      { resource, attributes },
       { ...context, policy },
     );
     // A node that cannot consult its policy denies everything, which must only delay the request.

@@ -70,7 +70,7 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
     approval,
   }),
   'step.paused': event(
-    'A call waits for a timer, a signal, a child run, a tool or a peer cluster.',
+    'A call waits for a timer, a signal, an event, a child run, a tool or a peer cluster.',
     {
       ...ofCall,
       waitsFor: WaitViewSchema,
@@ -156,6 +156,7 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
   'workflow.activated': null,
   'workflow.pinned': null,
   'workflow.inherited': null,
+  'workflow.listening': null,
   'workflow.routed': null,
   'workflow.patched': null,
   'workflow.received': null,

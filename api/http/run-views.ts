@@ -126,17 +126,24 @@ const WorkflowSchema = object(
 /** What a run or a call waits for. */
 export const WaitViewSchema = object({
   kind: Type.String({
-    description: '`approval`, `time`, `signal`, `child`, `tool`, `host`, `peer` or `nats`.',
+    description:
+      '`approval`, `time`, `signal`, `event`, `child`, `tool`, `host`, `peer` or `nats`.',
   }),
   name: orNull(
     Type.String({
       description:
-        'The name of the signal, tool, host or peer cluster, or the ID of the approval or child run.',
+        'The name of the signal, event, tool, host or peer cluster, or the ID of the approval or child run.',
     }),
   ),
   reason: Type.Optional(
     Type.String({
       description: `Why a call waits for its tool or host: ${WAIT_REASONS.map((each) => `\`${each}\``).join(', ')}.`,
+    }),
+  ),
+  match: Type.Optional(
+    Type.Record(text, Type.Unknown(), {
+      description:
+        'The values that the payload of the event must have, by the paths of its fields.',
     }),
   ),
   question: Type.Optional(
@@ -320,6 +327,7 @@ export const waitOf = (wait: RunReport['waits'][number]) => ({
   kind: wait.kind === 'tool' && wait.isHost ? 'host' : wait.kind,
   name: nameIn(wait),
   ...(wait.kind === 'tool' && wait.reason ? { reason: wait.reason } : {}),
+  ...(wait.kind === 'event' ? { match: wait.match } : {}),
   ...('question' in wait && wait.question ? { question: wait.question } : {}),
   until: wait.untilMs === null ? null : at(wait.untilMs),
 });

@@ -4,6 +4,7 @@ import {
   CALLER_ID_LABEL,
   cursorAfter,
   describeCallWait,
+  describeEventFilter,
   failure,
   nearest,
   parseCursor,
@@ -347,6 +348,7 @@ export function waitText(
   if (wait.kind === 'time' && wait.outage)
     return `for an outage to end (${wait.outage}); it retries at ${shortTime(wait.untilMs)}`;
   if (wait.kind === 'time') return until.trim();
+  if (wait.kind === 'event') return `for event ${printable(describeEventFilter(wait))}${until}`;
   const what =
     wait.kind === 'signal' ? `signal ${printable(wait.name)}` : `approval ${wait.approval}`;
   return `for ${what}${until}`;

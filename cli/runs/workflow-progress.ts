@@ -3,9 +3,15 @@
  * A run may make many thousands of calls, so after the first lines it prints about one a second.
  */
 
-import { counted, describeCallWait, printable } from '../../contracts/index.ts';
+import {
+  counted,
+  describeCallWait,
+  describeEventFilter,
+  printable,
+} from '../../contracts/index.ts';
 import { encodeValue } from '../../contracts/values/rich-values.ts';
 import type { RunEvent } from '../../runs/index.ts';
+import { stepOfNotice } from '../../runs/index.ts';
 import { dim, formatDuration, green, red } from '../shared/output.ts';
 import { truncate } from '../shared/table.ts';
 import { signalCommandLine } from './signal-hint.ts';
@@ -84,6 +90,7 @@ export class WorkflowProgress {
         this.#waiting(event.signals);
         return true;
       case 'run.signalled':
+        if (stepOfNotice(event) !== undefined) return true;
         this.#awaited = '';
         this.#throttled(
           `${printable(event.by)} sent ${event.isUpdate ? 'update' : 'signal'} ${printable(event.name)}`,
@@ -154,6 +161,8 @@ export class WorkflowProgress {
       this.#throttled(`${step}: started ${wait.isDetached ? 'detached ' : ''}child ${wait.run}`);
     else if (wait.kind === 'tool')
       this.#throttled(`${step}: waiting ${describeCallWait(wait.name, wait.reason)}`);
+    else if (wait.kind === 'event')
+      this.#throttled(`${step}: waiting for event ${printable(describeEventFilter(wait))}`);
     else if (wait.untilMs !== null)
       this.#throttled(
         `${step}: waiting until ${new Date(wait.untilMs).toISOString().slice(0, -5)}Z`,

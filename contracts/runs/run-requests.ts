@@ -2,7 +2,11 @@
 import Type, { type Static } from 'typebox';
 import { failure } from '../errors/errors.ts';
 import { type Failure, type Json, type Result, success } from '../errors/outcome.ts';
+import { LIMITS } from '../limits.ts';
+import { isFailureEvent } from '../tenants/failure-events.ts';
+import { EVENT_NAME, EVENT_NAME_CHARACTERS } from '../tenants/triggers.ts';
 import { type Checked, checker, closed } from '../validation/check.ts';
+import { CALLER_ID_LENGTH_MAX } from './caller-id.ts';
 import { PlanSchema } from './plan.ts';
 
 const json = Type.Optional(Type.Unsafe<Json>({ description: 'Any JSON.' }));
@@ -38,14 +42,28 @@ const StartSchema = Type.Object({
 });
 const SignalSchema = Type.Object({ action: Type.Literal('signal'), run, name, value: json });
 const CancelSchema = Type.Object({ action: Type.Literal('cancel'), run });
+const PublishSchema = Type.Object({
+  action: Type.Literal('publish'),
+  name: Type.String({ pattern: EVENT_NAME, takes: EVENT_NAME_CHARACTERS }),
+  payload: json,
+  options: Type.Optional(
+    Type.Object(
+      { id: Type.Optional(Type.String({ minLength: 1, maxLength: CALLER_ID_LENGTH_MAX })) },
+      closed,
+    ),
+  ),
+});
 
 /** A call of `ctx.runs`. */
-export type RunsRequest = Static<typeof StartSchema | typeof SignalSchema | typeof CancelSchema>;
+export type RunsRequest = Static<
+  typeof StartSchema | typeof SignalSchema | typeof CancelSchema | typeof PublishSchema
+>;
 
 const CHECKS = new Map<string, (value: unknown) => Checked<RunsRequest>>([
   ['start', checker(StartSchema)],
   ['signal', checker(SignalSchema)],
   ['cancel', checker(CancelSchema)],
+  ['publish', checker(PublishSchema)],
 ]);
 
 /** A schedule finds its runs by the label `schedule`. */
@@ -77,17 +95,36 @@ export function refuseStartSignal({
   return failure('ARGUMENT_INVALID', { argument: 'signal', found: 'no key', expected });
 }
 
+/** Fails with ARGUMENT_INVALID if only Skein may publish an event with this name. */
+export function refuseFailureEvent(name: string): Failure | undefined {
+  if (!isFailureEvent(name)) return undefined;
+  const expected = 'another name, because only Skein publishes this event';
+  return failure('ARGUMENT_INVALID', { argument: 'name', found: name, expected });
+}
+
+/** Fails with ARGUMENT_INVALID if a payload is too large to publish. */
+export function refuseLargePayload(payload: unknown): Failure | undefined {
+  const bytes = Buffer.byteLength(JSON.stringify(payload ?? null));
+  if (bytes <= LIMITS.eventPayloadBytes) return undefined;
+  const expected = `at most ${LIMITS.eventPayloadBytes} bytes`;
+  return failure('ARGUMENT_INVALID', { argument: 'payload', found: `${bytes} bytes`, expected });
+}
+
 /** Fails with ARGUMENT_INVALID. */
 export function readRunsRequest(given: { readonly action: string }): Result<RunsRequest> {
   const argument = `arguments of ctx.runs.${given.action}`;
   const checked = CHECKS.get(given.action)?.(given);
   if (!checked) {
-    const expected = 'start, signal or cancel';
+    const expected = 'start, signal, cancel or publish';
     return failure('ARGUMENT_INVALID', { argument, found: 'another method', expected });
   }
   if (!checked.ok) return failure('ARGUMENT_INVALID', { argument, ...checked.mismatch });
   const request = checked.value;
   if (request.action === 'cancel') return success(request);
+  if (request.action === 'publish')
+    return (
+      refuseFailureEvent(request.name) ?? refuseLargePayload(request.payload) ?? success(request)
+    );
   const refused =
     request.action === 'signal'
       ? refuseReservedSignal(request.name)

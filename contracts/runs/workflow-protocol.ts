@@ -5,6 +5,7 @@
 
 import type { Json, SkeinError } from '../errors/outcome.ts';
 import type { RunEventOrigin } from '../tenants/triggers.ts';
+import type { EventCursors } from './event-waits.ts';
 
 /**
  * The versions of what a workflow's code can observe. A run keeps those of its start, also after an
@@ -145,6 +146,8 @@ export type WorkflowEnding =
       readonly signals: readonly number[];
       /** The continuation takes the current version of the code. */
       readonly upgrade?: true;
+      /** Set if the code has waited for events. */
+      readonly events?: EventCursors;
     }
   | {
       readonly kind: 'unsupported';

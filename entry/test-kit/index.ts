@@ -49,6 +49,8 @@ export { testWorkflow } from './workflows/test-workflow.ts';
 export type {
   FakeCall,
   FakeCallContext,
+  PublishedByWorkflow,
+  PublishInTest,
   RunningWorkflow,
   WorkflowCall,
   WorkflowRun,

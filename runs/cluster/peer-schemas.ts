@@ -284,7 +284,7 @@ export const isStatistics = checker(
   Type.Array(Type.Object({ ...totals, plans: Type.Optional(Type.Array(PlanTotals)) })),
 );
 export const isDelivered = checker(
-  Type.Object({ runId: run, isNew: flag, workflow: some, key: some }),
+  Type.Object({ runId: run, isNew: flag, workflow: some, key: some, hasEnded: flag }),
 );
 export const isStreamPage = checker(
   Type.Object({

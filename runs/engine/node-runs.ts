@@ -34,6 +34,7 @@ import type { StoredTraces } from '../history/stored-traces.ts';
 import { BusinessKeys } from '../requests/business-keys.ts';
 import { executeKeyed } from '../requests/keyed-start.ts';
 import { StreamReader } from '../streams/stream-reader.ts';
+import { hasEventWaits, waitOwnerOf } from '../workflow/event-wait-requests.ts';
 import { isOwnHalt } from './calls/attempt.ts';
 import { LongTools } from './calls/long-tools.ts';
 import type { RemoteSteps } from './calls/remote-protocol.ts';
@@ -185,6 +186,8 @@ export class NodeRuns {
         if (record.outcome?.ok === false) parts.onFailure?.(record);
         this.longTools.abandon((runId) => runId === record.started.runId);
         void parts.workflows.flow?.leave(record);
+        if (hasEventWaits(record))
+          void parts.workflows.events.release(record.started.tenant, waitOwnerOf(record));
       },
       enqueue: (run, priority) => this.#queue.enqueue(run, priority),
       resume: (runId, isReleased) => this.resume([runId], isReleased),

@@ -8,6 +8,7 @@ import {
   CALLER_ID_LABEL,
   CODE_LABEL,
   DEPLOYMENT_LABEL,
+  EVENT_WAIT,
   failure,
   NO_USAGE,
   type Result,
@@ -257,6 +258,8 @@ async function mayHaveHadEffects(
     case 'callback':
     case 'labels':
       return false;
+    case 'runs':
+      return target !== EVENT_WAIT;
     case 'tool':
       return (
         !isUndelivered(call) && !isHarmless((tools.find(target, definition.runId) ?? call).effects)

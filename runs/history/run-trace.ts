@@ -488,6 +488,7 @@ function reasonOfDelay(error: SkeinError): string {
 
 const reasonOf = (wait: Wait): string => {
   if (wait.kind === 'signal') return `for the signal ${wait.name}`;
+  if (wait.kind === 'event') return `for the event ${wait.name}`;
   if (wait.kind === 'approval') return `for approval ${wait.approval}`;
   if (wait.kind === 'peer') return `for peer ${wait.peer}: ${wait.reason}`;
   if (wait.kind === 'tool') return describeCallWait(wait.name, wait.reason);

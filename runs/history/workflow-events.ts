@@ -1,5 +1,5 @@
 /** The events, and parts of events, that only runs of workflow code have. */
-import type { FlowGate, RunId, SkeinError } from '../../contracts/index.ts';
+import type { EventCursors, FlowGate, RunId, SkeinError } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 
 /** What executes a command. */
@@ -101,7 +101,11 @@ export type WorkflowEvent =
       readonly signals: readonly number[];
       /** The new run takes the current version of the code. */
       readonly upgrade?: true;
+      /** The new run's `workflow.listening`. */
+      readonly cursors?: EventCursors;
     }
+  /** One of the first events of a continuation: where its waits for events resume. */
+  | { readonly type: 'workflow.listening'; readonly cursors: EventCursors }
   /** The second event of a continuation: the digests of its predecessors' idempotency keys. */
   | {
       readonly type: 'workflow.inherited';

@@ -3,6 +3,7 @@
  * inputs in the one order in which it receives them.
  */
 import { FIRST_BEHAVIOUR } from '../../contracts/index.ts';
+import { stepOfNotice } from './event-notices.ts';
 import type { RunEvent, RunStarted } from './events.ts';
 import type { CommandRoute, InheritedIdentity, RecordedCommand } from './workflow-events.ts';
 import type { InputRecord, WorkflowRecord } from './workflow-state.ts';
@@ -30,6 +31,8 @@ export const newWorkflowRecord = ({
   patches: [],
   warnings: new Set(),
   signals: 0,
+  eventNotices: [],
+  eventCursors: undefined,
   awaited: undefined,
   unread: [],
   emitsFrom: 0,
@@ -75,9 +78,15 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
       if (!record.cancellation) inputs.push(inputOf(event));
       record.cancellation ??= event.error;
       return;
-    case 'run.signalled':
+    case 'run.signalled': {
+      const notified = stepOfNotice(event);
+      if (notified !== undefined) return void record.eventNotices.push(notified);
       record.signals++;
       return void inputs.push(inputOf(event));
+    }
+    case 'workflow.listening':
+      record.eventCursors = event.cursors;
+      return;
     case 'step.succeeded':
     case 'step.failed':
       if (commands.get(event.step)?.via !== 'reply') inputs.push(inputOf(event));

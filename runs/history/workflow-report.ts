@@ -38,7 +38,7 @@ const WAITS_MAX = 100;
 const FIRST_STEPS = 10;
 const NOTABLE_STEPS = 50;
 /** The waits that a person can end are listed first. */
-const WAIT_ORDER: readonly string[] = ['signal', 'approval', 'child', 'peer', 'time'];
+const WAIT_ORDER: readonly string[] = ['signal', 'approval', 'event', 'child', 'peer', 'time'];
 
 /** Returns the fields of a run report that describe the progress of the code. */
 export async function reportWorkflow(

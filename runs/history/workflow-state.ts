@@ -1,5 +1,5 @@
 /** The shape of the state that only workflow code has. */
-import type { Behaviour, SkeinError } from '../../contracts/index.ts';
+import type { Behaviour, EventCursors, SkeinError } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RunEvent } from './events.ts';
 import type { InheritedIdentity, RecordedCommand, WorkflowEvent } from './workflow-events.ts';
@@ -42,6 +42,10 @@ export interface WorkflowRecord {
   patches: readonly string[];
   readonly warnings: Set<string>;
   signals: number;
+  /** The steps of `ctx.waitForEvent` that have had a notice, in the order of those. */
+  readonly eventNotices: string[];
+  /** What the runs before a continuation have received from `ctx.waitForEvent`. */
+  eventCursors: EventCursors | undefined;
   /** The signals that the code waits for. Undefined unless it is known to have handled its inputs. */
   awaited: readonly string[] | undefined;
   /** The names of the signals that the code is known to have received but not consumed. */

@@ -5,11 +5,12 @@ import type { ActorSystem } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import type { WorkflowParts } from '../engine/run/run-args.ts';
 import { type DeploymentLookup, findByName } from '../engine/start/deployment-lookup.ts';
+import { sendEvent } from './send-event.ts';
 import { isDelay, type Sending, sendStart, sendToRun } from './send-request.ts';
 
 export interface ActorRequestParts {
   readonly system: ActorSystem;
-  readonly workflows: Pick<WorkflowParts, 'calls' | 'deliveries'>;
+  readonly workflows: Pick<WorkflowParts, 'calls' | 'deliveries' | 'events'>;
   readonly registry: Pick<SkillRegistry, 'find'>;
   readonly deployments?: DeploymentLookup | undefined;
   /** Returns the grants and limits of a tenant's actors, which the runs that they start get too. */
@@ -42,12 +43,17 @@ export async function deliverFromActor(
     skill: sender.skill,
     tenant: sender.tenant,
     ...logIdsOf({ correlationId: sender.correlationId, callerTrace }),
-    to: request.action === 'start' ? request.workflow : request.run,
-    ...(request.action === 'signal' && { signal: request.name }),
+    ...receiverOf(request),
     code: error.code,
     error: error.message,
   });
   return success(undefined);
+}
+
+function receiverOf(request: RunMessage['request']): Readonly<Record<string, unknown>> {
+  if (request.action === 'publish') return { event: request.name };
+  if (request.action === 'signal') return { to: request.run, signal: request.name };
+  return { to: request.action === 'start' ? request.workflow : request.run };
 }
 
 async function send(
@@ -63,6 +69,8 @@ async function send(
     deliver: async (delivery) =>
       stopping.aborted ? STOPPING : workflows.deliveries().deliver(delivery),
   };
+  if (request.action === 'publish')
+    return sendEvent(request, { ...sending, context, publish: workflows.events.publish });
   if (request.action !== 'start') return sendToRun(request, sending);
   const { input = {} } = request;
   const routing = { isAccepted: true, input };

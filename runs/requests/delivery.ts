@@ -46,6 +46,8 @@ export interface Delivered {
   /** The answer to `find` has the run's workflow or plan, and its business key. */
   readonly workflow?: string;
   readonly key?: string | undefined;
+  /** The answer to `find` has it if the run has finished. */
+  readonly hasEnded?: boolean;
 }
 
 /** Reaches the runs of the whole cluster. */

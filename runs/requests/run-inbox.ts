@@ -96,12 +96,13 @@ export class RunInbox {
     return done.ok ? success({ runId }) : done;
   }
 
-  async #describe({ runId, plan: workflow }: RunSummary): Promise<Result<Delivered>> {
+  async #describe(run: RunSummary): Promise<Result<Delivered>> {
+    const { runId, plan: workflow } = run;
     const labels = await this.#parts.index.labelsOf(runId);
     if (!labels.ok) return labels;
     const start = `${BUSINESS_KEY_LABEL}=`;
     const key = labels.value.find((label) => label.startsWith(start))?.slice(start.length);
-    return success({ runId, workflow, key });
+    return success({ runId, workflow, key, ...(!isOpen(run) && { hasEnded: true }) });
   }
 
   /** Fails with RUN_CONFLICT only if the run's end is recorded and it has never had the signal. */

@@ -59,7 +59,7 @@ export function isDelay(error: SkeinError): boolean {
   return error.code !== 'HALTED' && (error.retryable || isOutage(error) || DELAYS.has(error.code));
 }
 
-const idempotencyKeyOf = (sending: Pick<Sending, 'sender' | 'nonce'>): string =>
+export const idempotencyKeyOf = (sending: Pick<Sending, 'sender' | 'nonce'>): string =>
   hash('sha256', withNonce(sending.sender.task, sending), 'base64url');
 
 /** Starts a run. Fails with SKILL_REFUSED, CAPABILITY_DENIED, or as the policy or the run's owner does. */
@@ -93,7 +93,7 @@ export async function sendStart(
 
 /** Signals or cancels a run. Fails with RUN_NOT_FOUND, or as the policy or the run's owner does. */
 export async function sendToRun(
-  request: Exclude<RunsRequest, StartRequest>,
+  request: Extract<RunsRequest, { readonly action: 'signal' | 'cancel' }>,
   sending: Sending,
 ): Promise<Result<Delivered>> {
   const { sender, deliver, callerTrace } = sending;
@@ -119,7 +119,12 @@ async function authorize(
 ): Promise<Result<unknown>> {
   const check = (action: string, more = {}) =>
     calls.authorize(
-      { name: `runs.${action}`, workflow, attributes: { key, ...more }, request: request as Json },
+      {
+        name: `runs.${action}`,
+        resource: { type: 'Workflow', id: workflow },
+        attributes: { key, ...more },
+        request: request as Json,
+      },
       sender,
       abort,
     );

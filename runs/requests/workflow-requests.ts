@@ -16,7 +16,7 @@ import { servingCode } from '../engine/start/serving-code.ts';
 import { codeKeyOf, codeOf, isDeployedWith, skillKeyOf } from '../workflow/definition.ts';
 import type { Command } from '../workflow/guest-output.ts';
 import { childStepOf, fieldOf } from '../workflow/request-order.ts';
-import type { Delivered, Delivery } from './delivery.ts';
+import { sendEvent } from './send-event.ts';
 import { isDelay, type Sending, type StartBasis, sendStart, sendToRun } from './send-request.ts';
 
 const RETRY_MS_MIN = 50;
@@ -37,6 +37,15 @@ export function requestOfWorkflow(
   });
   if (!read.ok) return read;
   const request = read.value;
+  if (request.action === 'publish')
+    return success((call) =>
+      sendEvent(request, {
+        ...sendingOf(call, run),
+        context: call.callerContext,
+        publish: (tenant, event) =>
+          patiently(() => run.args.workflows.events.publish(tenant, event), call, run),
+      }),
+    );
   if (request.action !== 'start')
     return success(async (call) => {
       const sent = await sendToRun(request, sendingOf(call, run));
@@ -95,16 +104,17 @@ function sendingOf(call: LocalCall, run: RunContext): Sending {
     callerTrace: call.trace ? causedBy(call.trace, call.callerTrace) : call.callerTrace,
     nonce: run.record.started.nonce,
     abort: call.abort.signal,
-    deliver: (delivery) => deliverPatiently(delivery, call, run),
+    deliver: (delivery) =>
+      patiently(() => run.args.workflows.deliveries().deliver(delivery), call, run),
   };
 }
 
 /** Waits out a failover or a rate limit. After a longer outage, the step is retried with a durable backoff. */
-async function deliverPatiently(
-  delivery: Delivery,
+async function patiently<T>(
+  send: () => Promise<Result<T>>,
   { abort, timeoutMs }: LocalCall,
   run: RunContext,
-): Promise<Result<Delivered>> {
+): Promise<Result<T>> {
   const { clock, timers } = run.system;
   const untilMs = clock.monotonicMs() + timeoutMs;
   for (
@@ -112,7 +122,7 @@ async function deliverPatiently(
     !abort.signal.aborted;
     delayMs = Math.min(2 * delayMs, RETRY_MS_MAX)
   ) {
-    const sent = await run.args.workflows.deliveries().deliver(delivery);
+    const sent = await send();
     if (sent.ok) return sent;
     const retryable = isDelay(sent.error);
     if (!retryable || run.isDraining || clock.monotonicMs() >= untilMs)

@@ -35,6 +35,7 @@ const OUTPUT_BYTES_MAX = 256 * 1024;
 const OPENING_EVENTS: ReadonlySet<string> = new Set([
   'run.started',
   'workflow.inherited',
+  'workflow.listening',
   'run.signalled',
 ]);
 

@@ -25,6 +25,8 @@ type StoredDelivery = WebhookDelivery & { readonly seq: number };
 /** Accepted deliveries have a ring of their own, so that they do not displace the rare failures, or the reverse. */
 const RING_LENGTH = LIMITS.webhookDeliveries / 2;
 const REASON_LENGTH = 300;
+/** The reason of a delivery whose event has reached nobody. */
+export const UNWANTED = 'no deployed workflow has this event in `on`, and no run waits for it';
 
 export class DeliveryLog {
   readonly #storage: VirtualStorage;
@@ -64,6 +66,17 @@ export class DeliveryLog {
       ...(reason !== undefined && { reason: reason.slice(0, REASON_LENGTH).toWellFormed() }),
     });
     this.#head = { ...head, count: count + 1, acceptedCount: acceptedCount + Number(isAccepted) };
+  }
+
+  /** Corrects the entry of a request that had reached nobody, because a later wait has received its event. */
+  markAccepted(event: { readonly name: string; readonly id: string }): void {
+    const others = this.#storage.range({ prefix: `${this.#prefix}log/other/`, limit: RING_LENGTH });
+    for (const [key, stored] of others) {
+      const { reason, ...delivery } = stored as unknown as StoredDelivery;
+      const isSame = delivery.event?.name === event.name && delivery.event.id === event.id;
+      if (isSame && reason === UNWANTED)
+        this.#storage.put(key, { ...delivery, outcome: 'accepted' });
+    }
   }
 
   /** Returns the newest deliveries first. */

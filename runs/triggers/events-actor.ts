@@ -1,6 +1,7 @@
 /**
  * The actor that holds one tenant's events until all their runs have started. The publishing node
- * starts the runs and reports back. The actor's reminder starts whatever is left.
+ * starts the runs and reports back. The actor's reminder starts whatever is left. It also has the
+ * waits of runs for events, which `waits/` implements.
  */
 import { hash } from 'node:crypto';
 import { splitActorKey } from '../../actors/index.ts';
@@ -19,10 +20,10 @@ import {
   type WebhookDelivery,
 } from '../../contracts/index.ts';
 import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
-import { readStartBy } from '../engine/run/start-deadline.ts';
+import { readStartBy, refuseBeforeUpgrade } from '../engine/run/start-deadline.ts';
 import type { RunTarget } from '../erasure/erase-runs.ts';
 import { PARENT_LABEL } from '../workflow/definition.ts';
-import { DeliveryLog, type RepeatRule } from './delivery-log.ts';
+import { DeliveryLog, type RepeatRule, UNWANTED } from './delivery-log.ts';
 import { DueTable, emptyTable, type TableState } from './due-table.ts';
 import { type PackedPayload, unpackPayload } from './packed-payload.ts';
 import {
@@ -33,6 +34,8 @@ import {
   type TriggerParts,
   triggeredRunId,
 } from './triggered-start.ts';
+import { reservedBytes, type StateWithWaits, withMatcher } from './waits/actor-waits.ts';
+import type { KeptErasure, WaitRelease, WaitRequest } from './waits/messages.ts';
 
 type EventId = Pick<NewEvent, 'name' | 'id'>;
 /** How the start of one subscriber has ended. */
@@ -51,6 +54,8 @@ export interface AcceptedEvent extends NewEvent {
   /** The trace of the publisher, which the runs continue. */
   readonly callerTrace?: TraceHeaders;
   readonly series?: EventSeries;
+  /** The run or the actor that has published it. */
+  readonly publisher?: string;
 }
 
 interface WaitingEvent extends Omit<AcceptedEvent, 'payload'> {
@@ -72,11 +77,13 @@ export interface Delivery {
   /** It has no payload if that is `packed`. */
   readonly event: AcceptedEvent;
   readonly packed?: PackedPayload | undefined;
+  /** What waits can match of a payload that is too large for them, and the size of that. */
+  readonly outline?: { readonly payload: Json; readonly bytes: number } | undefined;
   readonly repeat?: RepeatRule | undefined;
   readonly workflows: readonly string[];
 }
 
-interface EventsState extends TableState {
+interface EventsState extends TableState, Omit<StateWithWaits, 'bytes'> {
   /** Events wait for the tenant's quota, so a new one queues behind them. */
   isBehind?: boolean;
 }
@@ -210,14 +217,16 @@ class Events {
   accept(
     event: AcceptedEvent,
     subscribers: readonly string[],
-    { admitBytes }: TriggerParts,
-    packed?: PackedPayload,
-  ): { mustStart: boolean; isStarting?: boolean; event: PublishedEvent } {
+    parts: TriggerParts,
+    delivery?: Delivery,
+  ): { mustStart: boolean; isStarting?: boolean; isAwaited?: boolean; event: PublishedEvent } {
+    const { packed } = delivery ?? {};
     const key = keyOf(event);
     if (this.#isKnown(event))
       return { mustStart: false, isStarting: this.#isStarting(event), event: this.#viewOf(event) };
     const { payload, series, ...head } = event;
-    const workflows = !series || this.#joinSeries(event.name, series) ? subscribers : [];
+    const isAdmitted = !series || this.#joinSeries(event.name, series);
+    const workflows = isAdmitted ? subscribers : [];
     const acceptedAtMs = Math.floor(this.#ctx.clock.wallMs());
     // A retry unpacks the payload, so the quota also bounds the memory that retries take.
     const packedBytes = packed
@@ -232,9 +241,9 @@ class Events {
       RECORD_BYTES +
       workflows.length * SUBSCRIBER_BYTES;
     const limit = LIMITS.tenantTriggerBytes;
-    if (this.#state.bytes + bytes > limit)
+    if (reservedBytes(this.#state) + bytes > limit)
       valueIn(tenantOverload(this.#tenant, limit, 'bytes of waiting events'));
-    if (workflows.length > 0) valueIn(admitBytes(this.#tenant, bytes));
+    if (workflows.length > 0) valueIn(parts.admitBytes(this.#tenant, bytes));
     const mustStart = workflows.length > 0 && !this.#state.isBehind;
     const dueAtMs = acceptedAtMs + (mustStart ? FIRST_ATTEMPT_MS : 0);
     const waiting = workflows.map((workflow) => ({ workflow, error: null }));
@@ -255,11 +264,35 @@ class Events {
       waiting,
     });
     this.#table.remind();
-    return { mustStart, event: view };
+    const isAwaited = isAdmitted && this.#offer(event, view, parts, delivery);
+    return { mustStart, isAwaited, event: view };
+  }
+
+  /** Gives a new event to the runs that wait for it, now or soon. Returns whether any does already. */
+  #offer(
+    event: AcceptedEvent,
+    { runs }: PublishedEvent,
+    parts: TriggerParts,
+    { webhook, outline }: Partial<Delivery> = {},
+  ): boolean {
+    // A node of release 454d930a, which may own this actor next, would never delete the event.
+    if (!this.#state.waits && refuseBeforeUpgrade('event', parts.format?.())) return false;
+    const { name, id, publisher } = event;
+    const head = {
+      name,
+      id,
+      runs: [...runs.map((run) => run.id), ...(publisher === undefined ? [] : [publisher])],
+      labels: Object.entries(labelsOf(event)).map((label) => label.join('=')),
+      droppedBy: runs.length === 0 ? webhook : undefined,
+      omittedBytes: outline?.bytes,
+    };
+    const payload = ((outline ?? event).payload ?? null) as Json;
+    return withMatcher(this.#state, this.#ctx, parts, (matcher) => matcher.offer(head, payload));
   }
 
   /** Accepts the event of a webhook request unless it is a repeat, and records the delivery. */
-  deliver({ webhook, event, packed, repeat, workflows }: Delivery, parts: TriggerParts) {
+  deliver(delivery: Delivery, parts: TriggerParts) {
+    const { webhook, event, repeat, workflows } = delivery;
     const log = new DeliveryLog(this.#ctx, webhook);
     const { name } = event;
     const drop = (id: string, reason: string) => {
@@ -270,10 +303,9 @@ class Events {
     const repeatedId = repeat && log.repeatedId(repeat);
     if (repeatedId)
       return drop(repeatedId, 'its body equals the previous one, within the retryWindow');
-    const { mustStart } = this.accept(event, workflows, parts, packed);
+    const { mustStart, isAwaited } = this.accept(event, workflows, parts, delivery);
     if (repeat) log.rememberBody(repeat, event.id);
-    if (workflows.length === 0)
-      return drop(event.id, 'no deployed workflow has this event in `on`');
+    if (workflows.length === 0 && !isAwaited) return drop(event.id, UNWANTED);
     log.add({ outcome: 'accepted', event: { name, id: event.id } });
     return { id: event.id, mustStart };
   }
@@ -429,6 +461,23 @@ export const eventsActor = (parts: TriggerParts) =>
       waiting: (state, page: PageRequest, ctx) => new Events(state, ctx).waiting(page),
       erase: (state, sent: { target: RunTarget; page: PageRequest }, ctx) =>
         new Events(state, ctx).erase(sent.target, sent.page),
+      wait: (state, request: WaitRequest, ctx) =>
+        withMatcher(state, ctx, parts, (matcher) => valueIn(matcher.wait(request))),
+      release: (state, release: WaitRelease, ctx) =>
+        state.waits !== undefined &&
+        withMatcher(state, ctx, parts, (matcher) => matcher.release(release)),
+      isAwaited: (state, name: string, ctx) =>
+        state.waits !== undefined &&
+        withMatcher(state, ctx, parts, (matcher) => matcher.isAwaited(name)),
+      eraseKept: (state, erased: KeptErasure, ctx) =>
+        state.waits !== undefined &&
+        withMatcher(state, ctx, parts, (matcher) => matcher.erase(erased)),
     },
-    reminders: { due: (state, _, ctx) => new Events(state, ctx).startDue(parts) },
+    reminders: {
+      due: (state, _, ctx) => new Events(state, ctx).startDue(parts),
+      upkeep: (state, _, ctx) => {
+        state.upkeepAtMs = null;
+        withMatcher(state, ctx, parts, (matcher) => matcher.upkeep());
+      },
+    },
   });

@@ -21,6 +21,8 @@ import type { CommandRoute, WorkflowRecord } from '../history/workflow-record.ts
 import type { CallTargets } from './call-targets.ts';
 import { codeOf } from './definition.ts';
 import { resultOfReply } from './endings.ts';
+import { EventSteps } from './event-steps.ts';
+import { isEventWait } from './event-wait-requests.ts';
 import {
   type Command,
   type CommandOptions,
@@ -63,6 +65,7 @@ export class CommandSteps {
   readonly #history: WorkflowRecord;
   readonly #targets: CallTargets;
   readonly #http: HttpSteps;
+  readonly #events: EventSteps;
   readonly #order: RequestOrder;
   readonly #open = new Map<number, OpenStep>();
   /** The steps that have not been started in this incarnation. */
@@ -79,6 +82,7 @@ export class CommandSteps {
     this.#history = run.record.workflow as WorkflowRecord;
     this.#targets = targets;
     this.#http = new HttpSteps(run);
+    this.#events = new EventSteps(run, (live, result) => this.complete(live, result));
     this.#order = new RequestOrder(run.record);
     const code = codeOf(run.args);
     this.#siteOf = code.manifest.workflow?.sealed
@@ -233,6 +237,7 @@ export class CommandSteps {
       return this.complete(live, success(null));
     }
     this.#timers.remove(step);
+    if (isEventWait(command)) return this.#events.expire(live);
     if (live.cancellation) return;
     live.cancellation = skeinError('TOOL_TIMEOUT', {
       tool: `the child ${command.target}`,
@@ -295,8 +300,20 @@ export class CommandSteps {
     const run = this.#run;
     for (let due = this.#nextTimer; due && due.untilMs <= run.nowMs; due = this.#nextTimer)
       this.#expire(due.step);
+    this.#startQueued();
+    this.#events.advance();
+  }
+
+  #startQueued(): void {
+    const run = this.#run;
     for (const step of this.#queued) {
       if (run.isDraining || this.#inFlight.size >= LIMITS.workflowCallsInFlight) return;
+      if (isEventWait(step.command) && run.recordOf(step.live.step.id, 0)?.state !== 'done') {
+        this.#queued.delete(step);
+        this.#awaitEvent(step);
+        continue;
+      }
+      if (this.#events.isRegistering) continue;
       if (!this.#order.admit(step.live.step.id, step.command)) continue;
       this.#queued.delete(step);
       if (step.via !== 'workflow') this.#inFlight.add(step);
@@ -329,6 +346,14 @@ export class CommandSteps {
       this.#run.emit({ type: 'step.paused', step: live.step.id, call: 0, wait });
     live.interruptWait = () => this.complete(live, { ok: false, error: CANCELLED });
     if (live.cancellation) live.interruptWait();
+  }
+
+  #awaitEvent(step: OpenStep): void {
+    const deadline = this.#events.start(step.live, step.command);
+    if (!deadline.ok) return this.complete(step.live, deadline);
+    if (deadline.value === undefined) return;
+    if (deadline.value > this.#run.nowMs) this.#timers.add(step, deadline.value);
+    else this.#events.expire(step.live);
   }
 
   #start(step: OpenStep): void {

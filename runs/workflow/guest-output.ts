@@ -7,6 +7,7 @@ import {
   checkedJson,
   checker,
   closed,
+  EVENT_CURSORS_MAX,
   type FetchHint,
   failure,
   type Json,
@@ -48,6 +49,9 @@ export interface LogLine {
   readonly fields?: Json;
 }
 
+/** This exceeds the text of the largest filter of `ctx.waitForEvent`. */
+const FILTER_LENGTH_MAX = 64_000;
+
 const oneOf = (...values: readonly string[]) => Type.Unsafe<string>({ enum: [...values] });
 const text = Type.String({ maxLength: 4_000 });
 const stack = Type.Optional(text);
@@ -68,6 +72,17 @@ const EndingSchema = Type.Union([
     input: value,
     signals: Type.Array(count),
     upgrade: Type.Optional(Type.Literal(true)),
+    events: Type.Optional(
+      Type.Object(
+        {
+          floor: count,
+          filters: Type.Array(Type.Tuple([Type.String({ maxLength: FILTER_LENGTH_MAX }), count]), {
+            maxItems: EVENT_CURSORS_MAX,
+          }),
+        },
+        closed,
+      ),
+    ),
   }),
   ending('unsupported', { pointer: text, found: text, stack }),
   ending('input-invalid', { pointer: text, expected: text }),

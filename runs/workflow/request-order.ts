@@ -23,8 +23,9 @@ export function childStepOf(request: Json, { workflow }: RunRecord): string | un
   return undefined;
 }
 
-function queueOf({ kind, input }: Command): string | undefined {
+function queueOf({ kind, target, input }: Command): string | undefined {
   if (kind === 'labels') return kind;
+  if (target === 'runs.publish') return canonicalJson({ event: fieldOf(input, 'name') ?? null });
   const key = fieldOf(fieldOf(input, 'options'), 'key');
   const address =
     key === undefined

@@ -38,6 +38,7 @@ import { isCallbackSignal } from './callbacks.ts';
 import { CommandSteps } from './command-steps.ts';
 import { codeOf, continuationOf, SUCCESSOR_LABEL } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
+import { cursorsAfter } from './event-wait-requests.ts';
 import { type Command, isReplyLine, readCommand, readLogLine } from './guest-output.ts';
 import { LiveResponses } from './live-responses.ts';
 import { SealedRun } from './submitted-code-rules.ts';
@@ -467,12 +468,14 @@ export class WorkflowDriver implements RunDriver {
       const input = run.log.store(ending.input);
       const { inputs, activated } = history;
       const late = inputs.slice(activated).map((_, at) => activated + at);
+      const cursors = cursorsAfter(run.record, ending.events);
       return run.emit({
         type: 'workflow.continued',
         as,
         input,
         signals: [...ending.signals, ...late],
         ...(ending.upgrade && { upgrade: true }),
+        ...(cursors && { cursors }),
       });
     }
     const { step, ...result } = resultOfEnding(ending, this.#name, { code, history });
@@ -496,6 +499,7 @@ export class WorkflowDriver implements RunDriver {
       input: stored,
       signals,
       upgrade,
+      cursors,
     } = this.#history.continued as NonNullable<WorkflowRecord['continued']>;
     const error = await this.#run.durable();
     const input = error ? ({ ok: false, error } as const) : await this.#load(stored);
@@ -510,7 +514,7 @@ export class WorkflowDriver implements RunDriver {
         ? await upgraded(same, this.#run)
         : await onServingCode(same, args.lookup.deployments),
       this.#run.record,
-      passedOn,
+      cursors ? [{ type: 'workflow.listening', cursors }, ...passedOn] : passedOn,
     );
     return created.ok ? success(as) : created;
   }

@@ -5,12 +5,11 @@ import {
   type Failure,
   failure,
   isFailureEvent,
-  nearest,
   resultOf,
   type SkillManifest,
   valueIn,
 } from '../../contracts/index.ts';
-import { refuseBeforeUpgrade } from '../../runs/index.ts';
+import { refuseBeforeUpgrade, refuseMisspeltEvent } from '../../runs/index.ts';
 import type { DeployedCode } from '../../skills/index.ts';
 import { type DeployedLookup, workflowsIn } from './deployed-lookup.ts';
 
@@ -21,17 +20,6 @@ const eventsOf = (manifests: readonly SkillManifest[]): readonly string[] =>
 export const failureEventsIn = ({ definitions }: DeployedCode): readonly string[] =>
   eventsOf(definitions.map(({ manifest }) => manifest));
 
-const OWN_PREFIX = /^skein\/(any-tenant\/)?/;
-
-function refuseMisspelling(name: string): Failure | undefined {
-  const [prefix] = OWN_PREFIX.exec(name) ?? [];
-  if (prefix === undefined || isFailureEvent(name)) return undefined;
-  const endings = Object.values(FAILURE_EVENTS).map(({ own }) => own.replace(OWN_PREFIX, ''));
-  const meant = nearest(name.slice(prefix.length), endings);
-  if (meant === undefined) return undefined;
-  return failure('ARGUMENT_INVALID', { argument: 'on', found: name, expected: prefix + meant });
-}
-
 /** Returns ARGUMENT_INVALID for a subscription that would miss its events. */
 export function refuseSubscriptions(
   tenant: string,
@@ -39,7 +27,7 @@ export function refuseSubscriptions(
   format: number | undefined,
 ): Failure | undefined {
   const subscribed = code.definitions.flatMap(({ manifest }) => manifest.workflow?.on ?? []);
-  const misspelt = subscribed.map(refuseMisspelling).find(Boolean);
+  const misspelt = subscribed.map((name) => refuseMisspeltEvent(name, 'on')).find(Boolean);
   const events = failureEventsIn(code);
   if (misspelt || events.length === 0) return misspelt;
   const forPlatform = Object.values(FAILURE_EVENTS).find(({ any }) => events.includes(any));

@@ -162,10 +162,9 @@ function erasableData(node: Sources, eraser: RunEraser, search: Search): Erasabl
     search: async (filter) => valueIn(await search(filter)),
     endRuns: (runs) => atOwners('end', runs),
     deleteRuns: async (tenant, runs) => {
-      await data.deleteNotes(
-        tenant,
-        runs.map(({ runId }) => runId),
-      );
+      const ids = runs.map(({ runId }) => runId);
+      await data.deleteNotes(tenant, ids);
+      await node.triggers.events.eraseKept(tenant, { runs: ids });
       return atOwners('delete', runs);
     },
     withdrawRuns: (tenant, target) => node.triggers.events.erase(tenant, target),

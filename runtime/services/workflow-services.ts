@@ -32,7 +32,7 @@ export function openWorkflows(
   actors: () => NodeActors | undefined,
   stopping: AbortSignal,
   faults: ApplicationFaults,
-): Omit<WorkflowParts, 'deliveries' | 'limiter'> {
+): Omit<WorkflowParts, 'deliveries' | 'events' | 'limiter'> {
   const calls = new LocalCalls({
     system,
     policy: rules.poolArgs.policy,

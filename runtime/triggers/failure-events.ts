@@ -65,10 +65,9 @@ export class FailureEvents {
     this.#parts = parts;
     this.#events = events;
     const publishPage: SweepParts['publishPage'] = (tenant, page) => this.#sweep(tenant, page);
-    this.actor = new TenantActor(
-      failureSweep({ publishPage, isSubscribed: parts.isSubscribed }),
-      parts,
-    );
+    const isSubscribed: SweepParts['isSubscribed'] = async (tenant) =>
+      (await parts.isSubscribed(tenant)) || this.#isAnyAwaited(tenant);
+    this.actor = new TenantActor(failureSweep({ publishPage, isSubscribed }), parts);
   }
 
   /** Whether this node knows that some tenant has ever subscribed. Until then, a failure costs nothing. */
@@ -84,6 +83,22 @@ export class FailureEvents {
   /** Prepares for the subscribers of a version that is about to be stored. Rejects if that is not durable. */
   async subscribe(tenant: string, code: DeployedCode): Promise<void> {
     if (failureEventsIn(code).length > 0) await this.actor.ask(tenant, 'subscribe', null);
+  }
+
+  /** Prepares for a run that waits for a failure event, and has started at `sinceMs`. Rejects if that is not durable. */
+  async listen(tenant: string, sinceMs: number): Promise<void> {
+    await this.actor.ask(tenant, 'subscribe', { sinceMs });
+  }
+
+  /** A run that waits for a failure event has put the sweep in use, so other clusters are spared the question. */
+  async #isAwaited(tenant: TenantId, name: string): Promise<boolean> {
+    return (await this.actor.hostIfUsed()) && this.#events.isAwaited(tenant, name);
+  }
+
+  async #isAnyAwaited(tenant: TenantId): Promise<boolean> {
+    for (const name of Object.values(FAILURE_EVENTS).flatMap(({ own, any }) => [own, any]))
+      if (await this.#events.isAwaited(tenant, name)) return true;
+    return false;
   }
 
   /** Publishes the failure of a run in the background. If that fails, the sweep publishes it. */
@@ -137,7 +152,8 @@ export class FailureEvents {
       // A tenant can forge the mark of a handler, so the mark hides a failure only from that tenant itself.
       .filter(({ to }) => !payload.causedByHandler || to !== tenant);
     const published = deliveries.map(async ({ to, name, labels }) => {
-      if (valueIn(await subscribersOf(to, name, id)).length === 0) return;
+      const isSubscribed = valueIn(await subscribersOf(to, name, id)).length > 0;
+      if (!isSubscribed && !(await this.#isAwaited(to, name))) return;
       const refused = refusal(tenant);
       const { details } = refused?.error ?? {};
       if (details && 'isDeleting' in details && details.isDeleting) return;

@@ -4,7 +4,7 @@
  */
 import { splitActorKey } from '../../actors/index.ts';
 import { defineVirtualActor, type VirtualContext } from '../../cluster/index.ts';
-import type { RunPosition, TenantId } from '../../contracts/index.ts';
+import { LIMITS, type RunPosition, type TenantId } from '../../contracts/index.ts';
 
 /** A page of the runs that have failed in a period. */
 export interface SweptPage {
@@ -56,10 +56,15 @@ export const failureSweep = (parts: SweepParts) =>
     kind: 'SkeinFailures',
     initial: (): SweepState => ({ doneUntilMs: null, subscribedAtMs: 0, page: null }),
     receive: {
-      subscribe: (state, _none: null, ctx) => {
+      subscribe: (state, waiting: { readonly sinceMs: number } | null, ctx) => {
         state.subscribedAtMs = Math.floor(ctx.clock.wallMs());
         if (state.doneUntilMs !== null) return;
-        state.doneUntilMs = state.subscribedAtMs;
+        // A run that starts to wait can still receive the failures since its own start.
+        const earliestMs = state.subscribedAtMs - LIMITS.recentEventMs;
+        state.doneUntilMs = Math.max(
+          earliestMs,
+          Math.floor(waiting?.sinceMs ?? state.subscribedAtMs),
+        );
         ctx.remind('sweep', { afterMs: SWEEP_MS });
       },
     },

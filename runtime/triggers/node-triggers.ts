@@ -19,7 +19,9 @@ import {
   TraceHeadersSchema,
   WebhookDefinitionSchema,
 } from '../../contracts/schemas.ts';
+import type { RunEvents } from '../../runs/index.ts';
 import { FailureEvents, type FailureEventsParts } from './failure-events.ts';
+import { runEventsOf } from './run-events.ts';
 import { TenantEvents } from './tenant-events.ts';
 import { TenantSchedules, type TenantSchedulesParts } from './tenant-schedules.ts';
 import { TenantWebhooks, type TenantWebhooksParts } from './tenant-webhooks.ts';
@@ -74,6 +76,7 @@ export class NodeTriggers {
   readonly events: TenantEvents;
   readonly failures: FailureEvents;
   readonly schedules: TenantSchedules;
+  readonly forRuns: RunEvents;
   readonly #parts: NodeTriggersParts;
   readonly #webhooks: TenantWebhooks;
   readonly #deliveries: WebhookDeliveries;
@@ -82,6 +85,7 @@ export class NodeTriggers {
     this.#parts = parts;
     this.events = new TenantEvents(parts);
     this.failures = new FailureEvents(parts, this.events);
+    this.forRuns = runEventsOf(this.events, this.failures, parts);
     this.schedules = new TenantSchedules(parts);
     this.#webhooks = new TenantWebhooks(parts);
     this.#deliveries = new WebhookDeliveries({

@@ -2,9 +2,8 @@
 import {
   checkedJson,
   errorOf,
-  type Failure,
   failure,
-  isFailureEvent,
+  type Json,
   LIMITS,
   type PublishedEvent,
   type Result,
@@ -13,10 +12,17 @@ import {
   type TraceHeaders,
   valueIn,
 } from '../../contracts/index.ts';
-import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
+import {
+  type NewEvent,
+  type PageRequest,
+  refuseFailureEvent,
+  refuseLargePayload,
+} from '../../contracts/schemas.ts';
 import {
   type AcceptedEvent,
   eventsActor,
+  type KeptErasure,
+  outlineOf,
   packPayload,
   type RepeatRule,
   type RunTarget,
@@ -49,12 +55,6 @@ const LISTED_AT_ONCE = 500;
 const POLL_MS = 25;
 const NOT_UPGRADED = `a body of more than ${LIMITS.eventPayloadBytes} bytes needs every node to be upgraded`;
 
-function refuseFailureEvent({ name }: NewEvent): Failure | undefined {
-  if (!isFailureEvent(name)) return undefined;
-  const expected = 'another name, because only Skein publishes this event';
-  return failure('ARGUMENT_INVALID', { argument: 'name', found: name, expected });
-}
-
 export class TenantEvents {
   readonly actor: TenantActorOf<ReturnType<typeof eventsActor>>;
   readonly #parts: TenantEventsParts;
@@ -69,18 +69,15 @@ export class TenantEvents {
     given: NewEvent,
     callerTrace?: TraceHeaders,
   ): Promise<PublishedEvent> {
-    valueIn(refuseFailureEvent(given) ?? refuseLabels(given.labels) ?? checkedJson(given, 'event'));
+    valueIn(
+      refuseFailureEvent(given.name) ?? refuseLabels(given.labels) ?? checkedJson(given, 'event'),
+    );
     if (given.startBy !== undefined)
       valueIn(refuseBeforeUpgrade('startBy', this.#parts.format?.()) ?? readStartBy(given.startBy));
     const early = given.context && refuseBeforeUpgrade('context', this.#parts.format?.());
     if (early) valueIn(early);
-    const bytes = Buffer.byteLength(JSON.stringify(given.payload ?? null));
-    if (bytes > LIMITS.eventPayloadBytes) {
-      const expected = `at most ${LIMITS.eventPayloadBytes} bytes`;
-      valueIn(
-        failure('ARGUMENT_INVALID', { argument: 'payload', found: `${bytes} bytes`, expected }),
-      );
-    }
+    const oversized = refuseLargePayload(given.payload);
+    if (oversized) valueIn(oversized);
     return this.publishChecked(tenant, { ...given, ...(callerTrace && { callerTrace }) });
   }
 
@@ -107,16 +104,18 @@ export class TenantEvents {
     repeat: RepeatRule | undefined,
   ): Promise<string> {
     const { event, workflows } = await this.#withSubscribers(tenant, given);
-    valueIn(refuseFailureEvent(event) ?? checkedJson(event, 'event'));
+    valueIn(refuseFailureEvent(event.name) ?? checkedJson(event, 'event'));
     const { payload, ...head } = event;
     const json = JSON.stringify(payload ?? null);
-    const isLarge = Buffer.byteLength(json) > LIMITS.eventPayloadBytes;
+    const bytes = Buffer.byteLength(json);
+    const isLarge = bytes > LIMITS.eventPayloadBytes;
     const packed = isLarge && workflows.length > 0 ? valueIn(packPayload(json)) : undefined;
     const delivery = {
       webhook,
       event: isLarge ? head : event,
       workflows,
       ...(packed && { packed }),
+      ...(isLarge && { outline: { payload: outlineOf(payload as Json), bytes } }),
       ...(repeat && { repeat }),
     };
     const { id, mustStart } = await this.actor
@@ -176,7 +175,22 @@ export class TenantEvents {
       total += count;
       after = next;
     }
+    const { run, label, untilMs } = target;
+    await this.eraseKept(tenant, { runs: run === undefined ? [] : [run], label, untilMs });
     return total;
+  }
+
+  /** Deletes the waits of erased runs, and the recent events that have their data. */
+  async eraseKept(tenant: string, erased: KeptErasure): Promise<void> {
+    if (refuseBeforeUpgrade('event', this.#parts.format?.())) return;
+    for (let hasMore = await this.actor.hostIfUsed(); hasMore;)
+      hasMore = await this.actor.ask(tenant, 'eraseKept', erased);
+  }
+
+  /** Returns whether a run waits for events with this name, or has lately done so. */
+  async isAwaited(tenant: string, name: string): Promise<boolean> {
+    if (refuseBeforeUpgrade('event', this.#parts.format?.())) return false;
+    return (await this.actor.hostIfUsed()) && this.actor.ask(tenant, 'isAwaited', name);
   }
 
   async waiting(tenant: TenantId, page: PageRequest) {

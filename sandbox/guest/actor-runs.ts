@@ -12,5 +12,6 @@ const runsOf = (ask) => ({
   start: (workflow, input, options) => ask({ action: 'start', workflow: workflowName(workflow), input, options }),
   signal: (run, name, value) => ask({ action: 'signal', run: runAddress(run), name, value }),
   cancel: (run) => ask({ action: 'cancel', run: runAddress(run) }),
+  publish: (name, payload, options) => ask({ action: 'publish', name, payload, options }),
 });
 `;

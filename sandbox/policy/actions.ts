@@ -73,6 +73,7 @@ export const ACTIONS: Readonly<Record<string, ActionRow>> = {
   'runs.start': row('Workflow', { key: 'String' }, EFFECT),
   'runs.signal': row('Workflow', { key: 'String', signal: 'String' }, EFFECT),
   'runs.cancel': row('Workflow', { key: 'String' }, EFFECT),
+  'runs.publish': row('Event', {}, EFFECT),
   'notify.send': {
     ...row('Channel', { recipients: 'Strings', domains: 'Strings', attachments: 'Long' }, EFFECT),
     defaults: { recipients: [], domains: [], attachments: 0 },

@@ -16,7 +16,7 @@ import {
 } from '../../contracts/index.ts';
 import { ActorSystem } from '../../kernel/index.ts';
 import { duplicateRunId } from '../../runs/engine/start/run-request.ts';
-import type { ExecuteRequest, RunSummary } from '../../runs/index.ts';
+import type { ExecuteRequest, RunEvents, RunSummary } from '../../runs/index.ts';
 import { SecretCipher } from '../../runtime/cluster-config/secret-cipher.ts';
 import { NodeTriggers, type TriggerRequest } from '../../runtime/triggers/node-triggers.ts';
 import { memoryKeyValue, memoryState } from '../../store/index.ts';
@@ -35,6 +35,8 @@ export class SimulatedTriggers {
   event = 'paid';
   /** The runs that a search finds, oldest first. */
   readonly failed: RunSummary[] = [];
+  /** What the events actor has sent to the runs that wait. */
+  readonly notices: unknown[] = [];
   searches = 0;
   attempts = 0;
   startMs = 1;
@@ -60,6 +62,7 @@ export class SimulatedTriggers {
         log,
         openState: async () => success(memoryState()),
         isStandalone: true,
+        sendToRuns: async (message) => success(void this.notices.push(message)),
         halted: () =>
           this.isHalted ? failure('NODE_AWAY', { reason: 'halted' }).error : undefined,
         candidates: () => [{ node, labels: {}, weight: 1 }],
@@ -139,6 +142,13 @@ export class SimulatedTriggers {
     this.failed.push({ ...started, ...ended, labels: indexed } as never);
     const outcome = { ok: false, error: { code: ended.code }, elapsedMs };
     if (isReported) this.#triggers.failures.runFailed({ started, labels, outcome } as never);
+  }
+
+  /** Calls a method with which runs reach the events of `acme`. Resolves to the answer or the error. */
+  // biome-ignore lint/suspicious/noExplicitAny: tests match the answers
+  async forRun(method: keyof RunEvents, request: object): Promise<any> {
+    const answer = await this.#settled(this.#triggers.forRuns[method]('acme', request));
+    return answer.ok ? answer.value : answer.error;
   }
 
   storedBytes(): Promise<number> {

@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { RunView, SkeinClient } from 'skein/client';
 import { describeCallWait } from '../../../contracts/runs/call-limits.ts';
+import { describeEventFilter, type EventMatch } from '../../../contracts/runs/event-waits.ts';
 import { waitOfTimer } from '../timed-waits.ts';
 import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
 import { Graph } from './graph.tsx';
@@ -235,10 +236,12 @@ export function RunPage({
             <pre>{run.error.stack}</pre>
           </details>
         )}
-        {run.waitsFor.slice(0, WAITS_SHOWN).map(({ kind, name, reason, until }) => (
+        {run.waitsFor.slice(0, WAITS_SHOWN).map(({ kind, name, match, reason, until }) => (
           <p class="waits">
             {kind === 'tool' || kind === 'host' ? (
               `Waiting ${describeCallWait(name ?? '', reason)}`
+            ) : kind === 'event' ? (
+              `Waiting for event ${describeEventFilter({ name: name ?? '', match: match as EventMatch })}`
             ) : (
               <>
                 Waiting for {kind === 'time' ? timer : subjectOf(kind, name)}

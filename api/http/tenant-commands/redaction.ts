@@ -76,7 +76,7 @@ function printedFields(event: RunEvent): object {
     case 'step.started':
       return { command: event.command && { via: event.command.via } };
     case 'step.paused':
-      return { wait: event.wait };
+      return { wait: event.wait.kind === 'event' ? { ...event.wait, match: {} } : event.wait };
     case 'step.waiting':
       return { expiresAtMs: event.expiresAtMs };
     case 'step.verified':

@@ -8,7 +8,7 @@ const WAKES_MS = 120_000;
 /** This exceeds the retries of ordinary calls and the longest failover. */
 const PATIENCE_MS = 600_000;
 /** These waits can last for days in a healthy application. */
-const LASTING: ReadonlySet<string> = new Set(['signal', 'approval', 'child', 'time']);
+const LASTING: ReadonlySet<string> = new Set(['signal', 'approval', 'event', 'child', 'time']);
 /** A run waits for these signals of flow control, which come after a time that its status does not show. */
 const TIMED_GATES: ReadonlySet<string | null> = new Set(['skein/debounce', 'skein/rateLimit']);
 

@@ -28,6 +28,7 @@ import {
 } from '../../../runs/index.ts';
 import { memoryKeyValue } from '../../../store/index.ts';
 import { memoryCounters } from './memory-counters.ts';
+import { MemoryEvents } from './memory-events.ts';
 import { type Engine, type Surroundings, startEngine } from './node-incarnation.ts';
 import type { SkippedTime } from './skipped-time.ts';
 
@@ -65,6 +66,7 @@ const whileAlive =
 export class CrashingNode {
   /** The stored events of each run, in the order in which the runs started. */
   readonly histories = new Map<RunId, RunEvent[]>();
+  readonly events: MemoryEvents;
   readonly #parts: CrashingNodeParts;
   readonly #values: KeyValue;
   readonly #counters: ReturnType<typeof memoryCounters>;
@@ -78,6 +80,9 @@ export class CrashingNode {
     this.#parts = parts;
     this.#values = memoryKeyValue(parts.time.clock);
     this.#counters = memoryCounters(parts.time.clock);
+    this.events = new MemoryEvents(parts.time, (delivery) =>
+      this.#request(({ control }) => control.deliver(delivery)),
+    );
     this.#index = new RunIndex(parts.journal, parts.time.timers);
     this.#current = this.#boot();
   }
@@ -197,6 +202,11 @@ export class CrashingNode {
       },
       values: this.#values,
       counters: whileAlive(life, this.#counters),
+      events: {
+        publish: whileAlive(life, this.events.publish),
+        wait: whileAlive(life, this.events.wait),
+        release: whileAlive(life, this.events.release),
+      },
       journal: { ...journal, append: whileAlive(life, this.#append) },
       ports: {
         clock: time.clock,

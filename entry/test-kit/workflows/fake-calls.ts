@@ -21,7 +21,7 @@ import { runSkill } from '../skill-run.ts';
 import { GRANT_USAGE } from './explained-calls.ts';
 import type { Surroundings } from './node-incarnation.ts';
 import type { SkippedTime } from './skipped-time.ts';
-import type { FakeCall, WorkflowCall, WorkflowTest } from './test-workflow-types.ts';
+import type { FakeCall, PublishInTest, WorkflowCall, WorkflowTest } from './test-workflow-types.ts';
 import { loadForTest } from './vm-sandbox.ts';
 
 export interface FakeCallsParts {
@@ -29,6 +29,7 @@ export interface FakeCallsParts {
   readonly time: SkippedTime;
   /** Called when the call with this index has taken effect. */
   readonly onEffect: (index: number) => void;
+  readonly publish: PublishInTest;
   /** Called with a mistake in the test, which the workflow must not be able to catch. */
   readonly onFault: (thrown: unknown) => void;
 }
@@ -122,7 +123,7 @@ export class FakeCalls implements Surroundings {
         return await time.hold((release) => {
           const wait = (duration: Duration) =>
             release(sleep(time.timers, millisecondsOf(duration)));
-          return fake(input, { ...ctx, sleep: wait });
+          return fake(input, { ...ctx, sleep: wait, publish: this.#parts.publish });
         }, `the fake of ${name}`);
       } catch (thrown) {
         if (Object(thrown).name === 'AssertionError') onFault(thrown);

@@ -24,6 +24,7 @@ import {
   type CallLimiterParts,
   NodeRuns,
   RunController,
+  type RunEvents,
   type RunIndex,
 } from '../../../runs/index.ts';
 import type { SkillRegistry } from '../../../skills/index.ts';
@@ -45,6 +46,7 @@ export interface IncarnationParts {
   readonly journal: Journal;
   readonly values: KeyValue;
   readonly counters: CallLimiterParts['report'];
+  readonly events: RunEvents;
   readonly index: RunIndex;
   readonly ports: Ports;
   readonly log: Log;
@@ -99,6 +101,7 @@ export function startEngine(parts: IncarnationParts): Engine {
     tools: new ToolRegistry(surroundings.tools),
     calls: new ExplainedCalls({ system, policy: 'grants', askActor: surroundings.askActor }),
     deliveries: (): RunController => control,
+    events: parts.events,
     publicUrl: () => 'https://skein.test',
     // Hourly checks would make a child that waits for months slow to test.
     childCheckMsMax: Number.POSITIVE_INFINITY,

@@ -11,6 +11,22 @@ type Untyped = any;
 export interface FakeCallContext extends ToolContext {
   /** Lets virtual time pass. Otherwise a fake takes no time, whatever it awaits. */
   readonly sleep: (duration: Duration) => Promise<void>;
+  /** Publishes an event of the tenant, as a service does that replies before the call has returned. */
+  readonly publish: PublishInTest;
+}
+
+/** Publishes an event for `ctx.waitForEvent`. One with the name and `id` of an earlier one is dropped. */
+export type PublishInTest = (
+  name: string,
+  payload?: unknown,
+  options?: { readonly id?: string },
+) => Promise<void>;
+
+/** An event of `ctx.runs.publish`. */
+export interface PublishedByWorkflow {
+  readonly name: string;
+  readonly id: string;
+  readonly payload: Untyped;
 }
 
 /** Answers one attempt of a `ctx.call`. What it throws is thrown in the workflow. */
@@ -70,6 +86,8 @@ export interface RunningWorkflow {
   readonly stream: () => Promise<readonly StreamEvent<Untyped>[]>;
   /** Sends a signal. */
   readonly signal: (name: string, value?: unknown) => Promise<void>;
+  /** Publishes an event of the tenant. */
+  readonly publish: PublishInTest;
   /** Resolves to the reply of a handler, and rejects with its refusal or its error. */
   readonly update: (
     name: string,
@@ -100,6 +118,8 @@ export interface WorkflowRun {
   readonly error: SkeinError | undefined;
   /** Every attempt of a call, in the order in which they started. */
   readonly calls: readonly WorkflowCall[];
+  /** The events that the workflow and its children published. They wake waits, but start no subscriber. */
+  readonly published: readonly PublishedByWorkflow[];
   /** The lines that the workflow and its children logged. */
   readonly logs: readonly string[];
   /** The stream of the run and its continuations, as a reader gets it. */

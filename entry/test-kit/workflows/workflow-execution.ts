@@ -1,8 +1,12 @@
 /** Executes a workflow under test once, on a node of its own. */
 import {
+  DEFAULT_TENANT,
   decodeValue,
+  describeEventFilter,
   EVENT_ID_LABEL,
   EVENT_LABEL,
+  EVENT_NAME,
+  EVENT_NAME_CHARACTERS,
   encodeValue,
   headerLabels,
   type Log,
@@ -19,7 +23,12 @@ import { ExpectationFailed, requireArgument } from '../expectation.ts';
 import { CrashingNode } from './crashing-node.ts';
 import { FakeCalls } from './fake-calls.ts';
 import { type Release, SkippedTime } from './skipped-time.ts';
-import type { RunningWorkflow, WorkflowRun, WorkflowTest } from './test-workflow-types.ts';
+import type {
+  PublishInTest,
+  RunningWorkflow,
+  WorkflowRun,
+  WorkflowTest,
+} from './test-workflow-types.ts';
 import { VM_SANDBOX } from './vm-sandbox.ts';
 
 export class WorkflowExecution {
@@ -29,6 +38,7 @@ export class WorkflowExecution {
   readonly #node: CrashingNode;
   readonly #logs: string[] = [];
   readonly #fault = Promise.withResolvers<never>();
+  #events = 0;
 
   /** `crashAt` is the index of the call at which the node crashes. */
   constructor(test: WorkflowTest, crashAt?: number) {
@@ -40,6 +50,7 @@ export class WorkflowExecution {
       time,
       onEffect: (index) => (index === crashAt ? this.#node.crash() : undefined),
       onFault: this.#fault.reject,
+      publish: this.#publish,
     });
     this.#node = new CrashingNode({
       surroundings: this.#calls,
@@ -103,12 +114,20 @@ export class WorkflowExecution {
       value: outcome.ok ? decodeValue(outcome.value) : undefined,
       error: outcome.ok ? undefined : outcome.error,
       calls: this.#calls.made,
+      published: node.events.published,
       logs: this.#logs,
       stream: await node.streamOf(runId),
       elapsedMs,
       crashes: [],
     };
   }
+
+  readonly #publish: PublishInTest = async (name, payload = null, options = {}) => {
+    const { id = `event-${++this.#events}` } = options;
+    const isName = typeof name === 'string' && new RegExp(EVENT_NAME).test(name);
+    requireArgument(isName, 'name', { found: name, expected: EVENT_NAME_CHARACTERS });
+    this.#node.events.accept(DEFAULT_TENANT, { name, id }, encodeValue(payload));
+  };
 
   #handle(runId: RunId, release: Release): RunningWorkflow {
     const node = this.#node;
@@ -122,6 +141,7 @@ export class WorkflowExecution {
       signal: async (name, value = null) => {
         await send(node.signal(runId, name, encodeValue(value)));
       },
+      publish: (name, payload, options) => settle(this.#publish(name, payload, options)),
       update: async (name, value = null, { idempotencyKey } = {}) =>
         decodeValue(await send(node.update(runId, name, encodeValue(value), idempotencyKey))),
       completeCallback: async (url, body = null) => {
@@ -137,13 +157,24 @@ export class WorkflowExecution {
 
   #describeWait(): string {
     const signals = new Set<string>();
+    const events = new Set<string>();
     for (const history of this.#node.histories.values()) {
       if (history.at(-1)?.type === 'run.completed') continue;
       const paused = history.findLast((event) => event.type === 'run.paused');
       if (paused) return `it paused by ${paused.by}: ${paused.spent?.message}`;
       const waiting = history.findLast((event) => event.type === 'workflow.waiting');
       for (const name of waiting?.signals ?? []) signals.add(name);
+      const ended = new Set(
+        history.flatMap((event) =>
+          event.type === 'step.succeeded' || event.type === 'step.failed' ? event.step : [],
+        ),
+      );
+      for (const event of history)
+        if (event.type === 'step.paused' && event.wait.kind === 'event' && !ended.has(event.step))
+          events.add(describeEventFilter(event.wait));
     }
+    if (signals.size === 0 && events.size > 0)
+      return `it waiting for the event ${[...events].join(' or ')}; publish that in \`during\` or in a fake`;
     return signals.size > 0
       ? `it waiting for the signal ${[...signals].join(' or ')}; send that with \`signals\` or \`during\``
       : 'it still running; cancel it in `during`, or raise `within`';

@@ -14,6 +14,7 @@ import {
   type SkillPackage,
   success,
 } from '../../../contracts/index.ts';
+import { stepOfNotice } from '../../history/event-notices.ts';
 import type { RunEvent } from '../../history/events.ts';
 import type { RunRecord } from '../../history/run-record.ts';
 import { invalidAnswer, isCallbackSignal, refusalOfAnswer } from '../../workflow/callbacks.ts';
@@ -85,7 +86,7 @@ const ENVELOPE_BYTES = 1_024;
  * for the sandbox would otherwise be recorded, and then fail the run.
  */
 export function refusalOfSignal(
-  { name, value, isUpdate }: Signal,
+  { name, by, value, isUpdate }: Signal,
   record: RunRecord,
   definition: Parameters<typeof codeOf>[0],
   nowMs: number,
@@ -100,7 +101,7 @@ export function refusalOfSignal(
     isCallbackSignal(name) && (refusalOfAnswer(name, record, nowMs) ?? invalidAnswer(value));
   if (refused) return refused;
   if (workflow.continued) return { ok: false, error: continuingError(started.runId) };
-  if (workflow.signals >= LIMITS.workflowEvents) {
+  if (workflow.signals >= LIMITS.workflowEvents && stepOfNotice({ name, by }) === undefined) {
     const limit = { limit: LIMITS.workflowEvents, unit: 'signals' };
     return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: started.plan, ...limit });
   }

@@ -4,6 +4,7 @@
  */
 import {
   checker,
+  type EventMatch,
   failure,
   type Json,
   parseTimestamp,
@@ -55,6 +56,14 @@ export type Wait =
       readonly isAway: boolean;
       readonly sinceMs: number;
       readonly untilMs: number;
+    }
+  /** The tenant's events actor has registered the wait for this `epoch` of the run. */
+  | {
+      readonly kind: 'event';
+      readonly name: string;
+      readonly match: EventMatch;
+      readonly epoch: string;
+      readonly untilMs: number | null;
     }
   | {
       readonly kind: 'signal';

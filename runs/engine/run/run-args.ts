@@ -35,6 +35,7 @@ import type { RunRecord } from '../../history/run-record.ts';
 import type { CallLimiter } from '../../limits/call-limiter.ts';
 import type { RunDeliveries } from '../../requests/delivery.ts';
 import type { ConnectedTools } from '../../tools/connected-tools.ts';
+import type { RunEvents } from '../../triggers/waits/messages.ts';
 import type { DeployedTools } from '../../workflow/deployed-tools.ts';
 import { nonceOf, OWN_KEYS_FORMAT } from '../calls/call-identity.ts';
 import type { FailureRule } from '../calls/failure-rules.ts';
@@ -112,6 +113,7 @@ export interface WorkflowParts {
   readonly connected?: ConnectedTools | undefined;
   readonly limiter: CallLimiter;
   readonly deliveries: () => RunDeliveries;
+  readonly events: RunEvents;
   /** Without it, every run is admitted at once. */
   readonly flow?: FlowGates | undefined;
   /** Returns the base of callback URLs. Without one, a run that needs a callback is paused. */

@@ -14,6 +14,10 @@ import { type Pending, pending, rejected } from './tasks.ts';
 export interface IssueOptions extends Interruptible {
   /** A child that its parent takes with it. */
   readonly isChild?: boolean;
+  /** A wait for an event. Like a timer, it has no effect that the run must know before it ends. */
+  readonly isWait?: boolean;
+  /** Turns the result into the value for the code. What it throws rejects the promise. */
+  readonly convert?: ((result: unknown) => unknown) | undefined;
   readonly onPart?: ((part: ResponsePart) => void) | undefined;
   readonly [option: string]: unknown;
 }
@@ -21,6 +25,8 @@ export interface IssueOptions extends Interruptible {
 export interface OpenCommand extends Pending, Interruptible, Pick<IssueOptions, 'onPart'> {
   /** Set if the command is a timer. */
   readonly deadlineMs: number | undefined;
+  /** The command is a timer or a wait for an event. */
+  readonly isWait: boolean;
   readonly isChild: boolean;
   /** Its stack has the position of the call in the code. */
   readonly site: Error;
@@ -32,8 +38,21 @@ export interface OpenCommand extends Pending, Interruptible, Pick<IssueOptions, 
 /** The sandbox finds the source line of a command in a stack trace, which begins with the runtime's own frames. */
 const CALLERS_MAX = 16;
 
+const converting =
+  (
+    convert: (result: unknown) => unknown,
+    { resolve, reject }: Pick<Pending, 'resolve' | 'reject'>,
+  ) =>
+  (result: unknown): void => {
+    try {
+      resolve(convert(result));
+    } catch (thrown) {
+      reject(thrown);
+    }
+  };
+
 export class Commands {
-  /** The number of open commands other than timers. The run does not end before they have. */
+  /** The number of open commands other than waits. The run does not end before they have. */
   openCalls = 0;
   readonly open = new Map<number, OpenCommand>();
   readonly #host: WorkflowHost;
@@ -63,7 +82,7 @@ export class Commands {
 
   /** Like `isAnswerDue`, but without the children, which may run until their parent ends. */
   get isAnswerNear(): boolean {
-    const isCall = ({ isChild, deadlineMs }: OpenCommand) => !isChild && deadlineMs === undefined;
+    const isCall = ({ isChild, isWait }: OpenCommand) => !isChild && !isWait;
     return this.#cancelling.size > 0 || this.open.values().some(isCall);
   }
 
@@ -86,7 +105,8 @@ export class Commands {
     input: unknown,
     options: IssueOptions,
   ): Promise<unknown> {
-    const { isChild = false, shield, signal, onPart, ...sent } = options;
+    const isTimer = kind === 'sleep';
+    const { isChild = false, isWait = isTimer, shield, signal, onPart, convert, ...sent } = options;
     try {
       this.post(kind, target, input, sent);
     } catch (thrown) {
@@ -94,28 +114,28 @@ export class Commands {
       if (thrown instanceof UnsupportedValueError) Error.captureStackTrace(thrown);
       return rejected(thrown);
     }
-    const isTimer = kind === 'sleep';
     const { promise, resolve, reject, task } = pending();
     const command = {
       promise,
-      resolve,
+      resolve: convert ? converting(convert, { resolve, reject }) : resolve,
       reject,
       task,
       deadlineMs: isTimer ? (input as number) : undefined,
       // Clean-up is finished even if its block has not awaited it.
-      shield: shield && !isTimer ? PERMANENT_SHIELD : shield,
+      shield: shield && !isWait ? PERMANENT_SHIELD : shield,
       signal,
+      isWait,
       isChild,
       onPart,
       site: new Error(),
     };
     this.open.set(this.#issued, command);
     this.#seqs.set(promise, this.#issued);
-    if (!isTimer) this.openCalls++;
+    if (!isWait) this.openCalls++;
     onAbort(signal, promise, (reason) => {
       this.abort(promise);
       // A call settles only once it is known whether it took effect.
-      if (isTimer) reject(reason);
+      if (isWait) reject(reason);
     });
     return promise;
   }
@@ -137,7 +157,7 @@ export class Commands {
     const command = this.open.get(seq);
     if (!command) return undefined;
     this.open.delete(seq);
-    if (command.deadlineMs === undefined) this.openCalls--;
+    if (!command.isWait) this.openCalls--;
     const isCancelling = this.#cancelling.delete(seq);
     return Object.assign(command, { isCancelling, isAborted: this.#aborted.delete(seq) });
   }
@@ -150,8 +170,8 @@ export class Commands {
   /** After a return, calls that are under way finish. After a failure, they are cancelled. */
   end(hasFailed: boolean): void {
     for (const [seq, command] of this.open) {
-      const { shield, isChild, task, deadlineMs } = command;
-      if (deadlineMs !== undefined) continue;
+      const { shield, isChild, task, isWait } = command;
+      if (isWait) continue;
       if (!shield && (hasFailed || isChild || !task.isWanted)) this.#cancelling.add(seq);
       command.isOwed = !hasFailed && !this.#cancelling.has(seq);
       if (shield || !command.isOwed) continue;

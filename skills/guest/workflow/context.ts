@@ -107,6 +107,7 @@ export function contextOf(
     },
     signal: (name: string, options?: WaitOptions) =>
       nextSignal(run, name, waitOptionsOf(options, 'ctx.signal')),
+    waitForEvent: (name: string, options?: WaitOptions) => run.events.wait(name, options),
     emit: (value: unknown) => run.emit(value),
     patched: (name: string) => run.patched(nameOf(name)),
     callback: (options: Parameters<WorkflowContext['callback']>[0]) => {

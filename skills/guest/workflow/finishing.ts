@@ -54,9 +54,7 @@ function awaitedMessages({
   if (commands.isAnswerNear || !(conditions.isAnyOpen || pendingPromises().size > 0))
     return undefined;
   // A handler with a timer ends by itself, whereas more of its kind, such as long polls, would overlap.
-  const hasTimer = open.some(
-    ({ deadlineMs, task }) => deadlineMs !== undefined && task.scope.handling,
-  );
+  const hasTimer = open.some(({ isWait, task }) => isWait && task.scope.handling);
   const { running } = handlers;
   return ({ name }) => !(hasTimer && running.has(name));
 }

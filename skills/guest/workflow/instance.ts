@@ -26,6 +26,7 @@ import { Commands } from './commands.ts';
 import { Conditions } from './conditions.ts';
 import { contextOf } from './context.ts';
 import { asDecisive, endingOf, errorOf, invalidInput, type Validated } from './errors.ts';
+import { EventWaits } from './events.ts';
 import { Failures } from './failures.ts';
 import { drainHandlers, type Finishing } from './finishing.ts';
 import { issueGates, replayGates } from './gates.ts';
@@ -54,6 +55,7 @@ export class Instance implements WorkflowGuest, Operations {
     this.#cancellation?.onShieldClosed();
     this.#cancelWaits();
   });
+  readonly events: EventWaits = new EventWaits(this);
   readonly timers = new Timers();
   readonly queries = new Map<string, (input: unknown) => unknown>();
   isFirstVersion = false;
@@ -158,7 +160,7 @@ export class Instance implements WorkflowGuest, Operations {
   };
 
   readonly issue: Operations['issue'] = (kind, target, input, options = {}) => {
-    if (this.#isRefusing && kind !== 'sleep') {
+    if (this.#isRefusing && kind !== 'sleep' && !options.isWait) {
       if (this.shields.isAnyOpen)
         this.warn(
           `${target} was not called, because it started beside a shielded block; if it is clean-up, put ctx.shield directly around it`,
@@ -300,6 +302,8 @@ export class Instance implements WorkflowGuest, Operations {
     const { resolve, reject, deadlineMs, signal, site } = command;
     if (this.#hasCrashed && !command.shield) return;
     command.task.resumed();
+    // The signal has rejected such a wait already, so its event is left to the next one.
+    if (command.isAborted && command.isWait && deadlineMs === undefined) return;
     if (input.kind === 'result')
       return deadlineMs === undefined
         ? resolve(decode(input.value))
@@ -431,7 +435,9 @@ export class Instance implements WorkflowGuest, Operations {
     if (ending?.kind !== 'value' && ending?.kind !== 'continued') return ending;
     const failure = this.#failures.unhandled;
     if (failure) return endingOf(failure.reason, this);
-    return ending.kind === 'value' ? ending : { ...ending, signals: this.mailbox.unconsumed };
+    if (ending.kind === 'value') return ending;
+    const events = this.events.cursors;
+    return { ...ending, signals: this.mailbox.unconsumed, ...(events && { events }) };
   }
 
   #answer(query: string): WorkflowEnding {

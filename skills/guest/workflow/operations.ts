@@ -1,6 +1,7 @@
 import type { CommandKind, WorkflowHost } from '../../../contracts/index.ts';
 import type { Commands, IssueOptions } from './commands.ts';
 import type { Conditions } from './conditions.ts';
+import type { EventWaits } from './events.ts';
 import type { Handlers } from './handlers.ts';
 import type { Mailbox } from './mailbox.ts';
 import type { Shields } from './shields.ts';
@@ -11,6 +12,7 @@ export interface Operations {
   readonly host: WorkflowHost;
   readonly commands: Commands;
   readonly conditions: Conditions;
+  readonly events: EventWaits;
   readonly handlers: Handlers;
   readonly mailbox: Mailbox;
   readonly shields: Shields;

@@ -30,5 +30,7 @@ export function runsOf(run: Pick<Operations, 'issue' | 'commands'>) {
     signal: (to: unknown, name: unknown, value: unknown) =>
       send('signal', { run: addressOf(to), name, value }),
     cancel: (to: unknown) => send('cancel', { run: addressOf(to) }),
+    publish: (name: unknown, payload: unknown, options: unknown) =>
+      send('publish', { name, payload, options }),
   };
 }

@@ -25,6 +25,8 @@ const METHODS: Readonly<Record<string, string>> = {
   remind: 'reminder',
   signal: 'signal',
   on: 'signal',
+  publish: 'publish',
+  waitForEvent: 'event',
 };
 
 type Edit = readonly [offset: number, text: string];

@@ -76,6 +76,8 @@ function describeWait(wait: RunReport['waits'][number]): string {
       return `Waiting for approval ${wait.approval}.`;
     case 'signal':
       return `Waiting for the signal ${wait.name}.`;
+    case 'event':
+      return `Waiting for the event ${wait.name}.`;
     case 'time':
       return `Waiting until ${new Date(wait.untilMs).toISOString()}.`;
     case 'tool':
