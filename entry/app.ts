@@ -3,6 +3,7 @@
  * one. See docs/guides/applications.md.
  */
 export { connect } from '../api/app/connect.ts';
+export type { TypedRunHandle } from '../api/app/declared-types.ts';
 export type { EraseOptions, RunsToErase } from '../api/app/erasures.ts';
 export type { ConnectOptions, EmbeddedOptions, RemoteOptions } from '../api/app/options.ts';
 export type {

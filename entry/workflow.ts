@@ -2,9 +2,19 @@
  * `skein/workflow`: defines a workflow as an async function. This module is bundled into the
  * sandbox, so it imports nothing that needs Node.js.
  */
+import { declarationProblem } from '../contracts/runs/declaration-problem.ts';
+import type { StandardSchema } from './actor.ts';
+import type { AnyCapabilities } from './types/capabilities.ts';
+import type { Requests, Schemas } from './types/declarations.ts';
+import type {
+  IfInferred,
+  InferredContext,
+  InferredOptions,
+  InferredWorkflow,
+  ProbedName,
+} from './types/inferred-workflow.ts';
 import type { UntypedCalls } from './types/workflow-calls.ts';
-import type { WorkflowContext } from './types/workflow-context.ts';
-import type { DefinedWorkflow, Workflow, WorkflowOptions } from './types/workflow-definition.ts';
+import type { Workflow, WorkflowOptions } from './types/workflow-definition.ts';
 
 export type { ActorFailingEvent, RunFailedEvent } from '../contracts/tenants/failure-events.ts';
 export {
@@ -13,7 +23,10 @@ export {
   UnsupportedValueError,
 } from '../contracts/values/rich-values.ts';
 export type { RunAddress, StartOptions } from './skill.ts';
+export type { Capabilities } from './types/capabilities.ts';
+export type { Declarations, RequestSchemas } from './types/declarations.ts';
 export type { Tool, ToolContext, Tools } from './types/tools.ts';
+export type { TypedContext, TypedRuns } from './types/typed-context.ts';
 export type { ActorCalls, CallOptions, Duration, Effects } from './types/workflow-calls.ts';
 export type {
   Callback,
@@ -26,24 +39,65 @@ export type {
 export type { DefinedWorkflow, Workflow, WorkflowOptions } from './types/workflow-definition.ts';
 
 /**
- * Defines a workflow. Export it from a file in the folder that `connect` of `skein/app` deploys.
+ * Defines a workflow. Export it from a file in the folder that `connect` of `skein/app` deploys. The function gets a
+ * {@link TypedContext}, and `options` are {@link WorkflowOptions}. The type arguments after `Name` are always inferred.
  * @example
  * export default workflow('greet', async (ctx, name: string) => {
  *   await ctx.sleep('1h');
  *   return ctx.call('hello', { name });
  * });
  */
-export function workflow<Input, Output, Calls = UntypedCalls, Name extends string = string>(
-  name: Name,
-  run: (ctx: WorkflowContext<Calls>, input: Input) => Promise<Output>,
-  options?: WorkflowOptions<NoInfer<Input>>,
-): DefinedWorkflow<Input, Output, Name>;
-/** Defines a workflow whose name is not part of its type. */
-export function workflow<Input, Output, Calls = UntypedCalls>(
-  name: string,
-  run: (ctx: WorkflowContext<Calls>, input: Input) => Promise<Output>,
-  options?: WorkflowOptions<NoInfer<Input>>,
-): DefinedWorkflow<Input, Output>;
+export function workflow<
+  Input,
+  Output,
+  Calls = UntypedCalls,
+  Name extends string = string,
+  Length = unknown,
+  Run = unknown,
+  Schema extends StandardSchema | undefined = IfInferred<Length, undefined, StandardSchema>,
+  Signals extends Schemas = Schemas,
+  Updates extends Requests = Requests,
+  Queries extends Requests = Requests,
+  Events extends Schemas = Schemas,
+  On extends string = IfInferred<Length, never, string>,
+  Requested = AnyCapabilities,
+>(
+  name: ProbedName<Name, Length>,
+  run: Run &
+    ((
+      ctx: InferredContext<
+        Length,
+        Calls,
+        {
+          input: Input;
+          schema: Schema;
+          declared: { signals: Signals; updates: Updates; queries: Queries; events: Events };
+        }
+      >,
+      input: Input,
+    ) => Promise<Output>),
+  options?: InferredOptions<
+    NoInfer<Input>,
+    Schema,
+    Signals,
+    Updates,
+    Queries,
+    Events,
+    On,
+    Requested
+  >,
+): InferredWorkflow<
+  Length,
+  Input,
+  Output,
+  Name,
+  {
+    run: Run;
+    schema: Schema;
+    on: On;
+    declared: { signals: Signals; updates: Updates; queries: Queries; events: Events };
+  }
+>;
 export function workflow(
   name: string,
   run: Workflow['run'],
@@ -51,7 +105,19 @@ export function workflow(
 ): Workflow {
   if (typeof name !== 'string' || typeof run !== 'function')
     throw new TypeError('workflow takes a name and an async function');
-  return { ...options, name, run };
+  const definition = { ...options, name, run };
+  const problem = declarationProblem(definition);
+  if (problem !== undefined) throw new TypeError(`workflow ${name}: ${problem}`);
+  return definition;
+}
+
+/**
+ * Returns a schema that gives a declaration a type, and accepts every value. It is the same as `typed` of `skein/actor`.
+ * @example
+ * const signals = { approval: typed<boolean>(), checkout: typed() };
+ */
+export function typed<T = undefined>(): StandardSchema<T> {
+  return { '~standard': { version: 1, validate: (value) => ({ value }) } };
 }
 
 /** Thrown by a call or a wait because the run is being cancelled or has ended. */

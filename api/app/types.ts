@@ -2,10 +2,12 @@
 
 import type { StreamEvent } from '../../contracts/runs/run-stream.ts';
 import type { ActorClient, AnyDurableActor } from '../../entry/actor.ts';
+import type { DeclaredBy } from '../../entry/types/declarations.ts';
 import type { Workflow } from '../../entry/workflow.ts';
 import type { RunStreamOptions, StreamToken } from '../client/run-stream.ts';
 import type { RunView } from '../http/run-views.ts';
 import type { TenantUsage } from '../http/usage.ts';
+import type { HandleOf, PublishOf, StartOptionsOf } from './declared-types.ts';
 import type { ListedTenant, TenantAdmin } from './tenant-admin.ts';
 import type { TenantApi } from './tenant-api.ts';
 import type { UsagePeriod } from './usage.ts';
@@ -32,9 +34,16 @@ type RunInput<Definition> = Definition extends { run: (ctx: never, input: infer 
 type RunOutput<Definition> = Definition extends { run: (...all: never[]) => infer Output }
   ? Awaited<Output>
   : never;
-type StartArguments<Input> = undefined extends Input
-  ? [input?: Input, options?: StartOptions]
-  : [input: Input, options?: StartOptions];
+type StartArguments<Input, Options> = undefined extends Input
+  ? [input?: Input, options?: Options]
+  : [input: Input, options?: Options];
+type DeclaredIn<Workflows> = DeclaredBy<
+  EntriesOf<Workflows> extends infer Entry
+    ? Entry extends { definition: infer Definition }
+      ? Definition
+      : never
+    : never
+>;
 
 /** The options of {@link App.start}. */
 export interface StartOptions {
@@ -105,7 +114,12 @@ export interface RunHandle<Output = unknown> {
 }
 
 /** The runs, actors and other resources of one tenant. */
-export interface TenantClient<Workflows = Workflow> extends TenantApi {
+export interface TenantClient<Workflows = Workflow> extends Omit<TenantApi, 'publish'> {
+  /**
+   * Starts every deployed workflow that has the event in `on`, with the payload as its input. A repeat with the same
+   * name and `id` returns the first runs. If the workflows declare `events`, the name and the payload are checked.
+   */
+  publish: PublishOf<DeclaredIn<Workflows>>;
   /**
    * Starts a workflow, and resolves when the run is durable.
    * @example
@@ -114,8 +128,11 @@ export interface TenantClient<Workflows = Workflow> extends TenantApi {
    */
   start<Name extends NameOf<Workflows>>(
     name: Name,
-    ...start: StartArguments<RunInput<DefinitionOf<Workflows, Name>>>
-  ): Promise<RunHandle<RunOutput<DefinitionOf<Workflows, Name>>>>;
+    ...start: StartArguments<
+      RunInput<DefinitionOf<Workflows, Name>>,
+      StartOptionsOf<DefinitionOf<Workflows, Name>>
+    >
+  ): Promise<HandleOf<DefinitionOf<Workflows, Name>, RunOutput<DefinitionOf<Workflows, Name>>>>;
   /**
    * Returns the handle of a run, given your ID or Skein's. It sends no request.
    * @example
@@ -123,7 +140,7 @@ export interface TenantClient<Workflows = Workflow> extends TenantApi {
    */
   run<Name extends NameOf<Workflows> = NameOf<Workflows>>(
     id: string,
-  ): RunHandle<RunOutput<DefinitionOf<Workflows, Name>>>;
+  ): HandleOf<DefinitionOf<Workflows, Name>, RunOutput<DefinitionOf<Workflows, Name>>>;
   /** Returns the typed client of a durable actor. */
   actor<Actor extends AnyDurableActor>(kind: Actor['kind'], key: string): ActorClient<Actor>;
 }

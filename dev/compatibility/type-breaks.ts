@@ -63,6 +63,12 @@ class Comparison {
   }
 
   #compareAnew(old: TypeRef, current: TypeRef, direction: Direction): Breaks {
+    if (old.startsWith('generic') && current.startsWith('generic')) {
+      const [was, is] = [plainOf(old), plainOf(current)];
+      return was && is ? this.compare(was, is, direction) : [];
+    }
+    const plain = plainOf(current);
+    if (plain) return this.compare(old, plain, direction);
     const [source, target] = direction === 'passed' ? [old, current] : [current, old];
     if (target === 'unknown' || target === 'void' || source === 'never') return [];
     const [was, is] = [shapeIn(this.#before, old), shapeIn(this.#now, current)];
@@ -85,9 +91,14 @@ class Comparison {
     if (direction === 'received' && were.length === 1)
       return are.flatMap((each) => this.compare(old, each, direction));
     const isReceived = direction === 'received';
+    const candidates = are.flatMap((each) => {
+      const plain = plainOf(each);
+      return plain ? [each, ...membersIn(this.#now, plain)] : [each];
+    });
+    if (!isReceived && candidates.includes('unknown')) return [];
     const lost = were
       .filter((each) => !(isReceived && EMPTY.includes(each)))
-      .flatMap((each) => this.#alternative(each, are, direction));
+      .flatMap((each) => this.#alternative(each, candidates, direction));
     const gained = isReceived
       ? EMPTY.filter((each) => are.includes(each) && !were.includes(each))
       : [];
@@ -158,6 +169,9 @@ class Comparison {
 }
 
 const EMPTY: readonly TypeRef[] = ['undefined', 'null'];
+
+/** The plain type for which a generic one stands in, if it has one. */
+const plainOf = (ref: TypeRef): TypeRef | undefined => /^generic (.+)/.exec(ref)?.[1];
 
 const shapeIn = (graph: TypeGraph, ref: TypeRef): TypeShape | undefined =>
   ref.startsWith('#') ? graph.nodes[Number(ref.slice(1))] : undefined;

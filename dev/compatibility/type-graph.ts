@@ -14,7 +14,8 @@ import {
   type Symbol as TypeSymbol,
 } from 'typescript/sync';
 
-/** A primitive (`string`), a literal (`"a"`, `1`), `generic` for a type that depends on a type parameter, or `#n` for a node. */
+/** A primitive (`string`), a literal (`"a"`, `1`), `generic` for a type that depends on a type parameter, or `#n` for a node.
+ * A generic type that stands in for a plain one is followed by that, as in `generic string`. */
 export type TypeRef = string;
 
 export interface CallShape {
@@ -74,6 +75,21 @@ const INTERNAL = new Set([
   'Remote',
   'SupervisorState',
   'NodeLinks',
+]);
+
+/**
+ * Conditional types that check a program against its declarations. Their false branch is what a program gets when the compiler
+ * knows none. A graph cannot show what the other branch refuses, so `tests/types/released-programs.ts` compiles such programs.
+ */
+const CHECKS = new Set([
+  'EventInOn',
+  'HandleOf',
+  'InferredContext',
+  'InferredWorkflow',
+  'PublishOf',
+  'UnlessRefused',
+  'WorkflowRunOf',
+  'WorkflowTestOf',
 ]);
 
 export interface EntryPoint {
@@ -156,9 +172,19 @@ class GraphReader {
     if (type.isIntersectionType()) {
       // A branded ID is its primitive, and an intersection with a type parameter is generic.
       const leaves = type.getTypes().map((part) => this.#leafOf(part));
+      const [plain, ...others] = type.getTypes().filter((_, at) => leaves[at] !== 'generic');
+      // An unconstrained type parameter only records the argument's type, and the other part is what it must be.
+      if (plain && others.length === 0) return `generic ${this.of(plain)}`;
       return leaves.find((leaf) => leaf !== undefined && leaf !== 'object' && leaf !== 'void');
     }
-    return type.isUnionType() || type.isObjectType() ? undefined : 'generic';
+    return type.isUnionType() || type.isObjectType() ? undefined : this.#genericOf(type);
+  }
+
+  #genericOf(type: Type): TypeRef {
+    if (type.isConditionalType() && CHECKS.has(type.getAliasSymbol()?.name ?? ''))
+      return `generic ${this.of(type.getFalseType())}`;
+    const constraint = type.isTypeParameter() ? type.getConstraint() : undefined;
+    return constraint ? `generic ${this.of(constraint)}` : 'generic';
   }
 
   /** Each use of a generic method makes new type parameters, so only the printed type ends the recursion. */

@@ -56,3 +56,8 @@ export type {
   WorkflowRun,
   WorkflowTest,
 } from './workflows/test-workflow-types.ts';
+export type {
+  TypedRunningWorkflow,
+  TypedWorkflowRun,
+  TypedWorkflowTest,
+} from './workflows/typed-workflow-test.ts';

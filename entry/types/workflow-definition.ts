@@ -1,6 +1,7 @@
 /** The definition of a workflow, and its options. */
 import type { StandardSchema } from '../actor.ts';
-import type { SkillContext } from '../skill.ts';
+import type { AnyCapabilities } from './capabilities.ts';
+import type { Declarations } from './declarations.ts';
 import type { Duration, Untyped } from './workflow-calls.ts';
 import type { WorkflowContext } from './workflow-context.ts';
 
@@ -8,10 +9,10 @@ import type { WorkflowContext } from './workflow-context.ts';
 type Keyed<Input> = { readonly key?: (input: Input) => string | number };
 
 /**
- * The options of a workflow. Each workflow has its own `input`, `budget` and flow control. The other options of
+ * The options of a workflow. Each workflow has its own `input`, declarations, `budget` and flow control. The other options of
  * a file's default export apply to all workflows in the file.
  */
-export interface WorkflowOptions<Input = Untyped> {
+export interface WorkflowOptions<Input = Untyped> extends Declarations {
   /** The events that start this workflow while it is deployed. An event's payload is the input. */
   readonly on?: readonly string[];
   /** At most `limit` runs with the same key are unfinished at once. Further runs wait. */
@@ -31,10 +32,8 @@ export interface WorkflowOptions<Input = Untyped> {
   readonly version?: string;
   /** Validates the run's input. */
   readonly input?: StandardSchema<unknown, unknown>;
-  /** The capabilities that the workflow and its skills request, as in `skill.json`. */
-  readonly capabilities?: {
-    readonly [Name in Exclude<keyof SkillContext, 'emit'>]?: boolean | string | object;
-  };
+  /** The capabilities that the workflow and its skills request. `workflow` checks them against {@link Capabilities}. */
+  readonly capabilities?: AnyCapabilities;
   /** Whether a request other than GET or HEAD may be repeated after a crash. Default `once`: it may not. */
   readonly effects?: 'idempotent' | 'once';
   /** Limits on what the run's calls may spend, as in a plan. */
@@ -53,16 +52,19 @@ export interface WorkflowOptions<Input = Untyped> {
 }
 
 /** The definition of a workflow. */
-export interface Workflow<Input = Untyped, Output = Untyped> extends WorkflowOptions<Input> {
+export interface Workflow<Input = Untyped, Output = Untyped, Declared = Untyped>
+  extends WorkflowOptions<Input> {
   /** Up to 64 letters, digits, `-` and `_`, starting with a lowercase letter. */
   readonly name: string;
   /** The workflow's code. Only the engine calls it. */
   readonly run: (ctx: WorkflowContext<Untyped>, input: Input) => Promise<Output>;
+  /** Carries the types of the declarations to the workflow's callers. It has no value. */
+  readonly '~declared'?: Declared;
 }
 
 /** What `workflow` returns. */
-export interface DefinedWorkflow<Input, Output, Name extends string = string>
-  extends Workflow<Input, Output> {
+export interface DefinedWorkflow<Input, Output, Name extends string = string, Declared = Untyped>
+  extends Workflow<Input, Output, Declared> {
   /** `skein/app` finds the types of the input and the result by this name. */
   readonly name: Name;
   /** A unit test may call the code with a `ctx` that has only what it uses. */

@@ -40,7 +40,7 @@ export async function builtIn(name: string): Promise<string> {
   const workflows = [
     'skills/guest/workflow/*',
     'entry/workflow.ts',
-    'contracts/*/{causes,credentials,plain-json,rich-values,thrown-values,timestamp,trimmed-value}.ts',
+    'contracts/*/{causes,credentials,declaration-problem,plain-json,rich-values,thrown-values,timestamp,trimmed-value}.ts',
   ];
   const bundled = [
     `skills/{built-in/${name},guest/platform}/*`,

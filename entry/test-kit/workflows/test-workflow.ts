@@ -6,6 +6,7 @@ import { GrantSchema } from '../../../contracts/schemas.ts';
 import { ExpectationFailed, requireArgument } from '../expectation.ts';
 import { FAKE_OPTIONS } from '../fake-effects.ts';
 import type { WorkflowRun, WorkflowTest } from './test-workflow-types.ts';
+import type { WorkflowRunOf, WorkflowTestOf } from './typed-workflow-test.ts';
 
 const WORKFLOW_OPTIONS = knownOptions<WorkflowTest>({
   input: true,
@@ -27,6 +28,7 @@ const WORKFLOW_OPTIONS = knownOptions<WorkflowTest>({
  * starts at the working directory. A failure of the run is returned in `error`. The code is not
  * isolated from the test's process, and its CPU time and memory are not limited.
  * If the file exports several workflows, name one as in `./orders.ts#processOrder`.
+ * With the workflow's type, as in `testWorkflow<typeof order>(…)`, its input, messages and result are typed.
  * @throws ExpectationFailed if a call has no fake, or if the run does not finish.
  * @throws What `during` threw, or a failed assertion in a fake.
  * @throws SkeinException if an option is invalid or the file cannot be built.
@@ -38,6 +40,10 @@ const WORKFLOW_OPTIONS = knownOptions<WorkflowTest>({
  * });
  * assert.deepEqual(run.value, ['shipped tea']);
  */
+export function testWorkflow<Definition = unknown>(
+  file: string | URL,
+  test?: WorkflowTestOf<Definition>,
+): Promise<WorkflowRunOf<Definition>>;
 export async function testWorkflow(
   file: string | URL,
   test: WorkflowTest = {},

@@ -6,14 +6,15 @@ import type { WorkflowGuest, WorkflowHost } from '../../../contracts/index.ts';
 import { workflow as define, type Workflow } from '../../../entry/workflow.ts';
 import { supportRewrittenCode } from './async-functions.ts';
 import { hasGates } from './gates.ts';
-import { Instance } from './instance.ts';
 import { perRun } from './run-state.ts';
+import { instanceOf } from './validated-instance.ts';
 
 export {
   CallError,
   CancelledError,
   decodeValue,
   encodeValue,
+  typed,
   UnsupportedValueError,
 } from '../../../entry/workflow.ts';
 export { millisecondsOf } from './durations.ts';
@@ -23,7 +24,7 @@ supportRewrittenCode();
 const defined = perRun(() => new Map<string, Workflow>());
 
 /** Defines a workflow, and registers it so that a child run can find it by name. */
-export const workflow: typeof define = (name: string, run: Workflow['run'], options?: object) => {
+export const workflow = (name: string, run: Workflow['run'], options?: object): Workflow => {
   const definition = define(name, run, options);
   if (defined().has(name)) throw new TypeError(`two workflows are named ${name}`);
   defined().set(name, definition);
@@ -42,7 +43,8 @@ export function describeWorkflow(definition: Workflow): object {
 }
 
 function dataOf(definition: Workflow): object {
-  const { run, input, concurrency, rateLimit, debounce, priority, ...data } = definition;
+  const { run, input, concurrency, rateLimit, debounce, priority, ...rest } = definition;
+  const { signals, updates, queries, events, ...data } = rest;
   return { ...data, hasIdlePriority: priority !== undefined && !concurrency && !rateLimit };
 }
 
@@ -56,7 +58,7 @@ function optionNamesOf({ name, run: _, ...options }: Workflow): readonly [string
 }
 
 /** The package's `workflow` export, through which the sandbox executes one run. */
-export const createInstance = (host: WorkflowHost): WorkflowGuest => new Instance(defined(), host);
+export const createInstance = (host: WorkflowHost): WorkflowGuest => instanceOf(defined(), host);
 
 type Capabilities = Record<string, Record<string, (...args: unknown[]) => unknown>>;
 

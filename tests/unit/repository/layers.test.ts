@@ -151,6 +151,8 @@ const DIRECT_IMPORTS = new Set([
 const STANDALONE = new Set([
   'entry/actor.ts',
   'entry/skill.ts',
+  'entry/types/declarations.ts',
+  'entry/types/senders.ts',
   'entry/workflow.ts',
   'bin/verify-receipt.mjs',
   'bin/install.mjs',

@@ -1,0 +1,60 @@
+/**
+ * The caller's side of what a workflow declares. Where the type of the workflows is a type parameter of the
+ * program's own, the compiler takes each `infer` below for `unknown`, so such code gets the unchecked forms.
+ */
+import type { PublishedEvent } from '../../contracts/tenants/triggers.ts';
+import type {
+  DeclaredBy,
+  Declares,
+  DeclaresMessages,
+  FixedNamesIn,
+  NameIn,
+  Section,
+  ValueArguments,
+  ValueOf,
+  WithStartSignal,
+} from '../../entry/types/declarations.ts';
+import type { SendQuery, SendSignal, SendUpdate } from '../../entry/types/senders.ts';
+import type { TenantTriggers } from './triggers.ts';
+import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
+
+/** The handle of a run whose workflow declares its signals, updates or queries. It is a {@link RunHandle} that checks them. */
+export interface TypedRunHandle<Output, Declared>
+  extends Omit<RunHandle<Output>, 'signal' | 'update' | 'query'> {
+  /** Sends a signal, and resolves when it is durable. */
+  readonly signal: DeclaresMessages<Declared> extends true
+    ? SendSignal<Declared, [options?: MessageOptions]>
+    : RunHandle['signal'];
+  /** Calls a handler of `ctx.on`, and settles as that does. */
+  readonly update: DeclaresMessages<Declared> extends true
+    ? SendUpdate<Declared, [options?: MessageOptions]>
+    : RunHandle['update'];
+  /** Reads the workflow's state through a handler of `ctx.query`. */
+  readonly query: Declares<Declared, 'queries'> extends true
+    ? SendQuery<Section<Declared, 'queries'>>
+    : RunHandle['query'];
+}
+
+export type HandleOf<Definition, Output> = [DeclaredBy<Definition>] extends [infer Declared]
+  ? true extends DeclaresMessages<Declared> | Declares<Declared, 'queries'>
+    ? TypedRunHandle<Output, Declared>
+    : RunHandle<Output>
+  : RunHandle<Output>;
+
+export type StartOptionsOf<Definition> = WithStartSignal<StartOptions, DeclaredBy<Definition>>;
+
+type Publish = TenantTriggers['publish'];
+/** A workflow that declares no events still makes the names in its `on` known. */
+type Subscribed<Declared> = Declared extends { readonly on: infer On extends string } ? On : string;
+
+export type PublishOf<All> = [All] extends [infer Declared]
+  ? [FixedNamesIn<Section<Declared, 'events'>>] extends [never]
+    ? Publish
+    : <Name extends string>(
+        name: NameIn<Name, FixedNamesIn<Section<Declared, 'events'>> | Subscribed<Declared>>,
+        ...payload: ValueArguments<
+          ValueOf<Section<Declared, 'events'>, Name, 'input'>,
+          [options?: Parameters<Publish>[2]]
+        >
+      ) => Promise<PublishedEvent>
+  : Publish;

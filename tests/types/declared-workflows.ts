@@ -1,0 +1,107 @@
+/** Correct programs that declare their messages, with the types that they must get. This file is only compiled. */
+import { type App, connect, type RunHandle } from 'skein/app';
+import { testWorkflow } from 'skein/testing';
+import {
+  type TypedContext,
+  typed,
+  type Workflow,
+  type WorkflowContext,
+  workflow,
+} from 'skein/workflow';
+import * as v from 'valibot';
+import { z } from 'zod';
+
+type Same<A, B> =
+  (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
+declare function typeOf<Actual>(value: Actual): {
+  is<Expected>(same: Same<Actual, Expected>): void;
+};
+declare const computed: string;
+declare function helper(ctx: WorkflowContext): void;
+const tools = { mail: (to: string) => to.length };
+
+const order = workflow(
+  'order',
+  async (ctx, input: { id: string }) => {
+    typeOf(await ctx.signal('amount')).is<number>(true);
+    typeOf(await ctx.signal('amount', { timeout: '1d' })).is<number | undefined>(true);
+    typeOf(await ctx.signal('amount', { signal: AbortSignal.abort() })).is<number>(true);
+    typeOf(await ctx.signal('close')).is<undefined>(true);
+    ctx.on('add', async (item) => {
+      typeOf(item).is<{ sku: string; count: number }>(true);
+      return item.count;
+    });
+    ctx.on('amount', () => 'ignored', { validate: (amount) => amount > 0 });
+    ctx.on('clear', () => {});
+    ctx.on(computed, (value) => value.field);
+    await ctx.signal(`reply-${computed}`);
+    ctx.query('total', () => 1);
+    helper(ctx);
+    return input.id;
+  },
+  {
+    signals: { amount: v.pipe(v.string(), v.transform(Number)), close: typed() },
+    updates: {
+      add: {
+        input: z.object({ sku: z.string(), count: z.number().default(1) }),
+        result: typed<number>(),
+      },
+      clear: { result: typed() },
+    },
+    queries: { total: { result: z.number() } },
+    events: { 'order.placed': typed<{ id: string }>() },
+    on: ['order.placed'],
+    concurrency: { limit: 1, key: (input) => input.id },
+  },
+);
+order satisfies Workflow<{ id: string }, string>;
+
+// A kind of message that is not declared stays unchecked.
+const partly = workflow(
+  'partly',
+  async (ctx) => {
+    ctx.query('total', () => 1);
+    return ctx.signal<boolean>('anything');
+  },
+  { queries: { total: { result: typed<number>() } }, on: ['other.event'] },
+);
+
+const messages = { signals: { approval: typed<boolean>() } };
+const approve = (ctx: TypedContext<typeof messages>) => ctx.signal('approval');
+const annotated = workflow(
+  'annotated',
+  async (ctx: TypedContext<typeof messages, typeof tools>, to: string) => {
+    typeOf(await ctx.call('mail', to)).is<number>(true);
+    return ctx.signal('approval');
+  },
+  { ...messages, queries: { total: {} } },
+);
+workflow('helped', async (ctx, _: number) => approve(ctx), {
+  signals: { ...messages.signals, more: typed() },
+});
+workflow('gradual', async (ctx: WorkflowContext<typeof tools>) => ctx.call('mail', 'a'), messages);
+
+const app = await connect<typeof order | typeof partly | typeof annotated>({ dataDir: '.skein' });
+const run = await app.start('order', { id: '7' }, { key: '7', signal: { name: 'close' } });
+await run.signal('amount', '12', { idempotencyKey: 'a' });
+await run.signal('close');
+await run.signal(computed, 1);
+typeOf(await run.update('add', { sku: 'tea' })).is<number>(true);
+typeOf(await run.update('clear')).is<null>(true);
+typeOf(await run.query('total')).is<number>(true);
+typeOf(await run.result()).is<string>(true);
+typeOf(await (await app.start('annotated', 'ada')).result()).is<boolean>(true);
+run satisfies RunHandle<string>;
+app satisfies Pick<App, 'publish' | 'url'>;
+// Without a name, the run may be of a workflow that declares no signals.
+await app.run('id').signal('anything', 1);
+await app.publish('order.placed', { id: '7' }, { id: 'a' });
+await app.publish('other.event', 1);
+await app.publish(computed);
+
+const tested = await testWorkflow<typeof order>('./order.ts', {
+  input: { id: '7' },
+  signals: { amount: '12', close: null },
+  during: async (running) => typeOf(await running.update('add', { sku: 'tea' })).is<number>(true),
+});
+typeOf(tested.crashes[0]?.value).is<string | undefined>(true);

@@ -1,0 +1,257 @@
+/**
+ * Ordinary mistakes. Each program has one place `«right¦wrong»`. With the first text it must compile, and with the
+ * second the compiler must report that line, with a message that contains `says`.
+ */
+export interface Mistake {
+  readonly name: string;
+  readonly program: string;
+  readonly says: string;
+}
+
+export const IMPORTS = `
+import { defineDurableActor } from 'skein/actor';
+import { testActor, testWorkflow } from 'skein/testing';
+import { type TypedContext, typed, workflow } from 'skein/workflow';
+import { z } from 'zod';
+import { app, bill, cart, events, messages, run, ship } from './shop.ts';
+`;
+
+const mistake = (name: string, program: string, says: string): Mistake => ({ name, program, says });
+const declaring = (body: string): string =>
+  `workflow('w', async (ctx) => {\n${body}\n}, { ...messages, events });`;
+const plain = (body: string): string =>
+  `workflow('w', async (ctx, state: { page: number; mode: 'full' | 'delta' }) => {\n${body}\n});`;
+const requesting = (capabilities: string): string =>
+  `workflow('w', async (ctx) => ctx.runId, {\ncapabilities: ${capabilities},\n});`;
+const testing = (options: string): string =>
+  `await testWorkflow<typeof cart>('./shop.ts#cart', {\n${options},\n});`;
+
+const SIGNALS = `"approval" | "checkout" | "note"`;
+const STRING_FOR_BOOLEAN = "'string' is not assignable to parameter of type 'boolean'";
+
+export const MISTAKES: readonly Mistake[] = [
+  // The workflow's side of its messages.
+  mistake(
+    'a wait for a misspelt signal',
+    declaring(`await ctx.signal('«approval¦aproval»');`),
+    SIGNALS,
+  ),
+  mistake(
+    'a misspelt field of a signal',
+    declaring(`(await ctx.signal('note')).«text¦txet»;`),
+    "Property 'txet' does not exist",
+  ),
+  mistake(
+    'a forgotten timeout',
+    declaring(`(await ctx.signal('note', { timeout: '1d' }))«?.¦.»text;`),
+    "possibly 'undefined'",
+  ),
+  mistake(
+    'a handler for a misspelt name',
+    declaring(`ctx.on('«add¦ad»', () => 1);`),
+    `"add" | ${SIGNALS}`,
+  ),
+  mistake(
+    'a handler that expects another value',
+    declaring(`ctx.on('approval', (value: «boolean¦string») => value);`),
+    "'boolean' is not assignable to type 'string'",
+  ),
+  mistake(
+    'an update that returns another result',
+    declaring(`ctx.on('add', (item) => item«.length¦»);`),
+    "'string' is not assignable to type 'number | Promise<number>'",
+  ),
+  mistake(
+    'a handler for a misspelt query',
+    declaring(`ctx.query('«items¦item»', () => []);`),
+    `"has" | "items"`,
+  ),
+  mistake(
+    'an async query',
+    declaring(`ctx.query('has', «¦async »() => true);`),
+    "'Promise<boolean>' is not assignable to type 'boolean'",
+  ),
+  mistake(
+    'a misspelt signal in a helper with an annotated ctx',
+    `const approve = (ctx: TypedContext<typeof messages, { mail: (to: string) => void }>) =>
+      ctx.signal('«approval¦approved»');
+    workflow('w', async (ctx) => approve(ctx), messages);`,
+    SIGNALS,
+  ),
+  mistake(
+    'an update that is declared as a bare schema',
+    `workflow('w', async () => 1, {\nupdates: { add: «{ input: z.string() }¦z.string()» },\n});`,
+    'RequestSchemas',
+  ),
+
+  // The application's side.
+  mistake('a misspelt signal for a run', `await run.signal('«approval¦approve»', true);`, SIGNALS),
+  mistake(
+    'a signal with another value',
+    `await run.signal('approval', «true¦'yes'»);`,
+    STRING_FOR_BOOLEAN,
+  ),
+  mistake(
+    'a signal without its value',
+    `await app.run<'cart'>('id').signal('approval'«, true¦»);`,
+    'Expected 2-3 arguments, but got 1',
+  ),
+  mistake(
+    'an update that is sent as a signal',
+    `await run.«update¦signal»('add', 'tea');`,
+    SIGNALS,
+  ),
+  mistake(
+    'an update with another input',
+    `await run.update('add', «'tea'¦7»);`,
+    "'number' is not assignable to parameter of type 'string'",
+  ),
+  mistake(
+    'the reply of an update taken for another type',
+    `const count: «number¦string» = await run.update('add', 'tea');`,
+    "'number' is not assignable to type 'string'",
+  ),
+  mistake('a misspelt query', `await run.query('«items¦itmes»');`, `"has" | "items"`),
+  mistake(
+    'the answer of a query taken for another type',
+    `(await run.query('items')).«length¦size»;`,
+    "Property 'size' does not exist on type 'string[]'",
+  ),
+  mistake(
+    'a start with a misspelt signal',
+    `await app.start('cart', { customer: 'ada' }, { key: 'ada', signal: { name: '«checkout¦checkOut»' } });`,
+    SIGNALS,
+  ),
+
+  // Events.
+  mistake(
+    'a misspelt event of the application',
+    `await app.publish('order.«lost¦lots»', { reason: 'rain' });`,
+    `"order.lost" | "order.paid"`,
+  ),
+  mistake(
+    'an event with another payload',
+    `await app.publish('order.lost', { reason: «'rain'¦7» });`,
+    "'number' is not assignable to type 'string'",
+  ),
+  mistake(
+    'a subscription to a misspelt event',
+    `workflow('w', async () => 1, {\nevents, on: ['order.«paid¦payed»'],\n});`,
+    `"order.lost" | "order.paid"`,
+  ),
+  mistake(
+    'a subscription to an event whose payload is not the input',
+    `workflow('w', async (ctx, lost: { reason: string }) => ctx.emit(lost), {\nevents, on: ['order.«lost¦paid»'],\n});`,
+    "an event whose payload is this workflow's input",
+  ),
+
+  // Other runs.
+  mistake(
+    'a child with another input',
+    plain(`await ctx.child(ship, { id: «'7'¦7», lines: [] });`),
+    "'number' is not assignable to type 'string'",
+  ),
+  mistake(
+    'a child without its input',
+    plain(`await ctx.child(ship«, { id: '7', lines: [] }¦»);`),
+    'Expected 2-3 arguments, but got 1',
+  ),
+  mistake(
+    'the result of a child taken for another type',
+    plain(`(await ctx.child(cart, { customer: 'ada' })).«items¦lines»;`),
+    "Property 'lines' does not exist",
+  ),
+  mistake(
+    'a misspelt signal for a child',
+    plain(`await ctx.runs.signal(ctx.child(cart, { customer: 'ada' }), '«checkout¦close»');`),
+    SIGNALS,
+  ),
+  mistake(
+    'a start without its input',
+    plain(`await ctx.runs.start(ship«, { id: '7', lines: [] }¦»);`),
+    'Expected 2-3 arguments, but got 1',
+  ),
+  mistake(
+    'a start that lacks a field',
+    plain(`await ctx.runs.start(ship, { id: '7'«, lines: []¦» });`),
+    "Property 'lines' is missing",
+  ),
+  mistake(
+    'another value for the run of a key',
+    plain(`await ctx.runs.signal({ workflow: cart, key: 'ada' }, 'approval', «true¦'yes'»);`),
+    STRING_FOR_BOOLEAN,
+  ),
+  mistake(
+    'a continuation with another input',
+    plain(`return ctx.continueAsNew({ ...state, page: «2¦'2'» });`),
+    "'string' is not assignable to type 'number'",
+  ),
+  mistake(
+    'a continuation with a misspelt value',
+    plain(`return ctx.continueAsNew({ page: 1, mode: '«delta¦detla»' });`),
+    `"delta" | "full"`,
+  ),
+  mistake(
+    'a continuation whose function leaves out a field',
+    plain(`return ctx.continueAsNew(() => ({ page: 2«, mode: state.mode¦» }));`),
+    "Property 'mode' is missing",
+  ),
+
+  // Capabilities.
+  mistake(
+    'http without its hosts',
+    requesting(`{ http: «{ hosts: ['example.com'] }¦true» }`),
+    'hosts: readonly string[]',
+  ),
+  mistake(
+    'a misspelt field of a capability',
+    requesting(`{ llm: { models: ['small'], «maxTokens¦maxToken»: 9 } }`),
+    "Did you mean to write 'maxTokens'?",
+  ),
+  mistake(
+    'one kind instead of a list',
+    requesting(`{ actor: { kinds: «['room']¦'room'» } }`),
+    "'string' is not assignable to type 'readonly string[]'",
+  ),
+  mistake(
+    'an unknown HTTP method',
+    requesting(`{ http: { hosts: [], methods: ['«POST¦post»'] } }`),
+    `Did you mean '"POST"'?`,
+  ),
+  mistake(
+    'an unknown capability',
+    requesting(`{ «kv¦storage»: true }`),
+    "'storage' does not exist in type 'Capabilities'",
+  ),
+
+  // The test kit.
+  mistake(
+    'a test with another input',
+    testing(`input: { customer: «'ada'¦7» }`),
+    "'number' is not assignable to type 'string'",
+  ),
+  mistake(
+    'a test with a misspelt signal',
+    testing(`signals: { «checkout¦chekout»: null }`),
+    "Did you mean to write 'checkout'?",
+  ),
+  mistake(
+    'a test that sends another value',
+    testing(`during: (run) => run.signal('approval', «true¦'yes'»)`),
+    STRING_FOR_BOOLEAN,
+  ),
+  mistake(
+    'a misspelt field of a tested result',
+    `(await testWorkflow<typeof cart>('./shop.ts#cart')).value?.«items¦item»;`,
+    "Property 'item' does not exist",
+  ),
+];
+
+const PLACE = /«([^¦]*)¦([^»]*)»/;
+
+/** The two forms of a program, and the line of their difference, counted from 1. */
+export function formsOf({ program }: Mistake): { right: string; wrong: string; line: number } {
+  const source = IMPORTS + program;
+  const line = source.slice(0, source.search(PLACE)).split('\n').length;
+  return { right: source.replace(PLACE, '$1'), wrong: source.replace(PLACE, '$2'), line };
+}
