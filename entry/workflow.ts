@@ -13,8 +13,8 @@ import type {
   InferredWorkflow,
   ProbedName,
 } from './types/inferred-workflow.ts';
-import type { UntypedCalls } from './types/workflow-calls.ts';
-import type { Workflow, WorkflowOptions } from './types/workflow-definition.ts';
+import type { Untyped, UntypedCalls } from './types/workflow-calls.ts';
+import type { DefinedWorkflow, Workflow, WorkflowOptions } from './types/workflow-definition.ts';
 
 export type { ActorFailingEvent, RunFailedEvent } from '../contracts/tenants/failure-events.ts';
 export {
@@ -37,6 +37,7 @@ export type {
   WorkflowRuns,
 } from './types/workflow-context.ts';
 export type { DefinedWorkflow, Workflow, WorkflowOptions } from './types/workflow-definition.ts';
+export type { EventMatch, EventWaitOptions, PublishOptions } from './types/workflow-events.ts';
 
 /**
  * Defines a workflow. Export it from a file in the folder that `connect` of `skein/app` deploys. The function gets a
@@ -100,7 +101,7 @@ export function workflow<
 >;
 export function workflow(
   name: string,
-  run: Workflow['run'],
+  run: DefinedWorkflow<Untyped, Untyped>['run'],
   options: WorkflowOptions = {},
 ): Workflow {
   if (typeof name !== 'string' || typeof run !== 'function')

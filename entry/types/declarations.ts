@@ -29,7 +29,7 @@ export interface Declarations {
   readonly updates?: Requests;
   /** The input and the result of each query. Their schemas must not be async. */
   readonly queries?: Requests;
-  /** The payload of each event that the workflow publishes, waits for or has in `on`. */
+  /** The payload of each event that the workflow publishes, waits for or has in `on`. Their schemas must not be async. */
   readonly events?: Schemas;
 }
 

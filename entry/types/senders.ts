@@ -10,6 +10,7 @@ import type {
   SignalNames,
   UpdateNames,
   ValueArguments,
+  ValueOf,
 } from './declarations.ts';
 
 export type SendSignal<Declared, Rest extends unknown[]> = <Name extends string>(
@@ -26,6 +27,11 @@ export type SendQuery<Queries> = <Name extends string>(
   name: NameIn<Name, NamesIn<Queries>>,
   ...input: ValueArguments<RequestOf<Queries, Name, 'input'>>
 ) => Promise<AnswerOf<Queries, Name>>;
+
+export type SendEvent<Events, Rest extends unknown[]> = <Name extends string>(
+  name: NameIn<Name, NamesIn<Events>>,
+  ...payload: ValueArguments<ValueOf<Events, Name, 'input'>, Rest>
+) => Promise<void>;
 
 /** A workflow by its name, or by its definition, from which `Declared` is inferred. */
 export type NameOrDefinition<Declared> =

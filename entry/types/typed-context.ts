@@ -11,6 +11,7 @@ import type {
   Section,
   SignalNames,
   UpdateNames,
+  ValueArguments,
   ValueOf,
   WithStartSignal,
 } from './declarations.ts';
@@ -24,6 +25,7 @@ import type {
   WorkflowRuns,
 } from './workflow-context.ts';
 import type { Workflow } from './workflow-definition.ts';
+import type { EventWaitOptions, PublishOptions, WaitForAnyEvent } from './workflow-events.ts';
 
 /** What the handler of a signal or an update gets. */
 type Received<Declared, Name> =
@@ -37,11 +39,8 @@ type Reply<Declared, Name> =
 type OrVoid<Value> = undefined extends Value ? Value | void : Value;
 
 /** A wait resolves to `undefined` only if it may have a timeout. */
-export type AfterTimeout<Options> = 'timeout' extends keyof Options
-  ? Options['timeout'] extends undefined
-    ? never
-    : undefined
-  : never;
+type AfterTimeout<Timeout> = Timeout extends undefined ? never : undefined;
+type WithTimeout<Options, Timeout> = Omit<Options, 'timeout'> & { readonly timeout?: Timeout };
 
 /** The promise of a child's result. As the address of that child, it has the child's declarations. */
 export type ChildRun<Result, Declared> =
@@ -49,8 +48,28 @@ export type ChildRun<Result, Declared> =
     ? Promise<Result> & { readonly '~declared'?: Declared }
     : Promise<Result>;
 
-/** `ctx.runs`, which checks the input and the signals of a workflow that is given by its definition. */
-export interface TypedRuns extends Omit<WorkflowRuns, 'start' | 'signal'> {
+/** `ctx.runs`, which checks the input and the signals of a workflow that is given by its definition. `Own` are the caller's declarations. */
+export interface TypedRuns<Own = unknown>
+  extends Omit<WorkflowRuns, 'start' | 'signal' | 'publish'> {
+  /**
+   * Publishes an event of the tenant exactly once, which starts its subscribers and wakes the runs that wait for it.
+   * Resolves when the event is durable. Rejects with a TypeError if its declared schema refuses the payload.
+   * @example
+   * await ctx.runs.publish('order.shipped', { order: order.id });
+   */
+  readonly publish: Declares<Own, 'events'> extends true
+    ? <Name extends string>(
+        name: NameIn<Name, NamesIn<Section<Own, 'events'>>>,
+        ...payload: ValueArguments<
+          ValueOf<Section<Own, 'events'>, Name, 'input'>,
+          [options?: PublishOptions]
+        >
+      ) => Promise<{ readonly id: string }>
+    : (
+        name: string,
+        payload?: unknown,
+        options?: PublishOptions,
+      ) => Promise<{ readonly id: string }>;
   /** Starts an independent run, as {@link WorkflowRuns} does. */
   readonly start: <Input, Declared = unknown>(
     workflow: Workflow<Input, unknown, Declared> | string,
@@ -77,7 +96,7 @@ export interface TypedRuns extends Omit<WorkflowRuns, 'start' | 'signal'> {
 export interface TypedContext<Declared = unknown, Calls = UntypedCalls, Input = unknown>
   extends Omit<
     WorkflowContext<Calls>,
-    'on' | 'signal' | 'query' | 'runs' | 'child' | 'continueAsNew'
+    'on' | 'signal' | 'query' | 'runs' | 'child' | 'continueAsNew' | 'waitForEvent'
   > {
   /** Lets a helper function ask for some of the workflow's declarations. It has no value. */
   readonly '~declared'?: Pick<Declared, keyof Declared & keyof Declarations>;
@@ -95,10 +114,10 @@ export interface TypedContext<Declared = unknown, Calls = UntypedCalls, Input = 
     : WorkflowContext['on'];
   /** Resolves to the next signal of this name, or to `undefined` after `timeout`. */
   readonly signal: DeclaresMessages<Declared> extends true
-    ? <Name extends string, Options extends WaitOptions = Pick<WaitOptions, 'signal'>>(
+    ? <Name extends string, Timeout extends WaitOptions['timeout'] = undefined>(
         name: NameIn<Name, SignalNames<Declared>>,
-        options?: Options & WaitOptions,
-      ) => Promise<ValueOf<Section<Declared, 'signals'>, Name, 'output'> | AfterTimeout<Options>>
+        options?: WithTimeout<WaitOptions, Timeout>,
+      ) => Promise<ValueOf<Section<Declared, 'signals'>, Name, 'output'> | AfterTimeout<Timeout>>
     : WorkflowContext['signal'];
   /** Registers a function that reads the workflow's variables. It cannot change the run. */
   readonly query: Declares<Declared, 'queries'> extends true
@@ -109,8 +128,24 @@ export interface TypedContext<Declared = unknown, Calls = UntypedCalls, Input = 
         ) => OrVoid<ResultOf<Section<Declared, 'queries'>, Name, 'input'>>,
       ) => void
     : WorkflowContext['query'];
-  /** Starts, signals and cancels other runs. */
-  readonly runs: TypedRuns;
+  /**
+   * Resolves to the payload of the tenant's next event of this name that has the values in `match`, or to `undefined` after
+   * `timeout`. An event that was published shortly before the call counts too, so a quick reply is not missed. Rejects
+   * with a TypeError if the declared schema refuses the payload.
+   * @example
+   * const reply = await ctx.waitForEvent('ticket.replied', { match: { 'ticket.id': id }, timeout: '3d' });
+   */
+  readonly waitForEvent: Declares<Declared, 'events'> extends true
+    ? <Name extends string, Timeout extends WaitOptions['timeout'] = undefined>(
+        name: NameIn<Name, NamesIn<Section<Declared, 'events'>>>,
+        options?: WithTimeout<
+          EventWaitOptions<ValueOf<Section<Declared, 'events'>, Name, 'input'>>,
+          Timeout
+        >,
+      ) => Promise<ValueOf<Section<Declared, 'events'>, Name, 'output'> | AfterTimeout<Timeout>>
+    : WaitForAnyEvent;
+  /** Starts, signals and cancels other runs, and publishes events. */
+  readonly runs: TypedRuns<Declared>;
   /** Starts a child workflow, and resolves to its result, or to its run ID if it is `detached`. */
   readonly child: {
     <ChildInput, Child = unknown>(

@@ -72,10 +72,15 @@ export interface WorkflowRuns {
   ) => Promise<void>;
   /** Asks a run to cancel, unless it has finished. It never cuts the run's clean-up short. */
   readonly cancel: (run: RunAddress | Promise<unknown>) => Promise<void>;
+  /**
+   * `publish(name, payload?, { id }?): Promise<{ id }>` publishes an event of the tenant. Skein always sets it. It is
+   * untyped here, so that a test's own context can leave it out, and typed in {@link TypedRuns}.
+   */
+  readonly publish?: Untyped;
 }
 
 /**
- * The first argument of a workflow. `Calls` maps names to tools or skill functions, and types `call`.
+ * The first argument of a workflow, with any names and values. {@link TypedContext} checks them too. `Calls` maps names to tools or skill functions, and types `call`.
  * The capabilities that it shares with a skill's `ctx` need the same grants, and are durable here.
  */
 export interface WorkflowContext<Calls = UntypedCalls>
@@ -180,6 +185,11 @@ export interface WorkflowContext<Calls = UntypedCalls>
     ): Promise<Value>;
     <Value = unknown>(name: string, options: WaitOptions): Promise<Value | undefined>;
   };
+  /**
+   * `waitForEvent(name, { match, timeout, signal }?)` resolves to the payload of the tenant's next matching event. Skein always
+   * sets it. It is untyped here, so that a test's own context can leave it out, and typed in {@link TypedContext}.
+   */
+  readonly waitForEvent?: Untyped;
   /**
    * Creates a callback URL for a webhook or for a link in a mail. It expires after `timeout`, by default
    * 7 days, or when the run ends. `title` heads the page that a browser shows. With `raw`, the

@@ -2,8 +2,10 @@
 import { type App, connect, type RunHandle } from 'skein/app';
 import { testWorkflow } from 'skein/testing';
 import {
+  type Duration,
   type TypedContext,
   typed,
+  type WaitOptions,
   type Workflow,
   type WorkflowContext,
   workflow,
@@ -18,6 +20,16 @@ declare function typeOf<Actual>(value: Actual): {
 };
 declare const computed: string;
 declare function helper(ctx: WorkflowContext): void;
+declare const timeout: Duration | undefined;
+declare const waitOptions: WaitOptions;
+type Change = {
+  state: 'open' | 'closed';
+  note?: string | null;
+  lines: { sku: string }[];
+  extra: unknown;
+  at: Date;
+  parent?: Change;
+};
 const tools = { mail: (to: string) => to.length };
 
 const order = workflow(
@@ -36,6 +48,14 @@ const order = workflow(
     ctx.on(computed, (value) => value.field);
     await ctx.signal(`reply-${computed}`);
     ctx.query('total', () => 1);
+    typeOf(await ctx.waitForEvent('order.placed', { match: { id: '7' } })).is<{ id: string }>(true);
+    const match = { 'lines.0.sku': 'tea', 'extra.any.path': 1, state: 'open', note: null } as const;
+    typeOf(await ctx.waitForEvent('changed', { match, timeout })).is<Change | undefined>(true);
+    await ctx.waitForEvent('changed', { match: { 'lines.0.sku': 'tea', 'extra.any.path': 1 } });
+    await ctx.waitForEvent('changed', { match: { 'parent.parent.parent.parent.state': 'open' } });
+    await ctx.waitForEvent(computed, { match: { 'any.path': 1 } });
+    typeOf(await ctx.signal('amount', waitOptions)).is<number | undefined>(true);
+    (await ctx.runs.publish('order.placed', input, { id: input.id })).id satisfies string;
     helper(ctx);
     return input.id;
   },
@@ -49,7 +69,7 @@ const order = workflow(
       clear: { result: typed() },
     },
     queries: { total: { result: z.number() } },
-    events: { 'order.placed': typed<{ id: string }>() },
+    events: { 'order.placed': typed<{ id: string }>(), changed: typed<Change>() },
     on: ['order.placed'],
     concurrency: { limit: 1, key: (input) => input.id },
   },
@@ -61,6 +81,8 @@ const partly = workflow(
   'partly',
   async (ctx) => {
     ctx.query('total', () => 1);
+    typeOf(await ctx.waitForEvent<number>('any', { match: { 'a.b': 1 } })).is<number>(true);
+    await ctx.runs.publish('any');
     return ctx.signal<boolean>('anything');
   },
   { queries: { total: { result: typed<number>() } }, on: ['other.event'] },

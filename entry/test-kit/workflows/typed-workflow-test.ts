@@ -7,12 +7,16 @@ import type {
   SignalNames,
   ValueOf,
 } from '../../types/declarations.ts';
-import type { SendQuery, SendSignal, SendUpdate } from '../../types/senders.ts';
+import type { SendEvent, SendQuery, SendSignal, SendUpdate } from '../../types/senders.ts';
 import type { RunningWorkflow, WorkflowRun, WorkflowTest } from './test-workflow-types.ts';
 
 /** A {@link RunningWorkflow} that checks the messages that its workflow declares. */
 export interface TypedRunningWorkflow<Declared>
-  extends Omit<RunningWorkflow, 'signal' | 'update' | 'query'> {
+  extends Omit<RunningWorkflow, 'signal' | 'update' | 'query' | 'publish'> {
+  /** Publishes an event of the tenant. */
+  readonly publish: Declares<Declared, 'events'> extends true
+    ? SendEvent<Section<Declared, 'events'>, [options?: { readonly id?: string }]>
+    : RunningWorkflow['publish'];
   /** Sends a signal. */
   readonly signal: DeclaresMessages<Declared> extends true
     ? SendSignal<Declared, []>

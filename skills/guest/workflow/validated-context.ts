@@ -1,7 +1,11 @@
 /** Makes a `ctx` validate the messages that its workflow declares. */
+import type { EventFilter } from '../../../contracts/index.ts';
 import type { Declarations, HandlerOptions, WorkflowContext } from '../../../entry/workflow.ts';
+import { EventWaits } from './events.ts';
+import type { Operations } from './operations.ts';
 import { after, inSequence, memberOf, parse, type Schema, withoutWaiting } from './schemas.ts';
 import type { SignalScreen } from './signal-screen.ts';
+import { rejected } from './tasks.ts';
 
 type Handler = (value: unknown) => unknown;
 
@@ -16,6 +20,7 @@ export function addValidation(
     signal: validatedSignal(ctx.signal, declared, screen),
     query: validatedQuery(ctx.query, declared),
   });
+  Object.assign(ctx.runs, { publish: validatedPublish(ctx.runs.publish, declared) });
 }
 
 function validatedOn(
@@ -62,4 +67,42 @@ function validatedQuery(query: WorkflowContext['query'], { queries }: Declaratio
     };
     query(name, (given) => checked(result, handler(checked(input, given, 'input')), 'result'));
   };
+}
+
+function parsePayload(schema: Schema, payload: unknown, name: string): unknown {
+  const what = `the payload of the event ${name}`;
+  return withoutWaiting(parse(schema, payload, what), what);
+}
+
+type Publish = (name: string, payload: unknown, options: unknown) => Promise<unknown>;
+
+/** The payload is published as it was given, because each receiver applies its own schema. */
+function validatedPublish(publish: Publish, { events }: Declarations): Publish {
+  return (name, payload, options) => {
+    const schema = memberOf(events, name);
+    try {
+      if (schema) parsePayload(schema, payload, name);
+    } catch (thrown) {
+      return rejected(thrown);
+    }
+    return publish(name, payload, options);
+  };
+}
+
+/** The command itself converts its result, so that a wait that has lost a race still leaves its event to the next one. */
+export function validatedEventWaits(
+  run: Pick<Operations, 'issue'>,
+  { events }: Declarations,
+): EventWaits {
+  const issue: Operations['issue'] = (kind, target, filter, options) => {
+    const { name } = filter as EventFilter;
+    const schema = memberOf(events, name);
+    const toPayload = options?.convert;
+    if (!schema || !toPayload) return run.issue(kind, target, filter, options);
+    // The result of a wait that has timed out is null.
+    const convert = (result: unknown): unknown =>
+      result === null ? toPayload(result) : parsePayload(schema, toPayload(result), name);
+    return run.issue(kind, target, filter, { ...options, convert });
+  };
+  return new EventWaits({ issue });
 }

@@ -4,7 +4,7 @@ import type { Workflow } from '../../../entry/workflow.ts';
 import { Instance } from './instance.ts';
 import { hasDeclarations, inSequence, memberOf } from './schemas.ts';
 import { SignalScreen } from './signal-screen.ts';
-import { addValidation } from './validated-context.ts';
+import { addValidation, validatedEventWaits } from './validated-context.ts';
 
 type Start = Extract<WorkflowInput, { kind: 'start' }>;
 
@@ -22,8 +22,10 @@ export function instanceOf(
       // The first input of a run is its start, which names the workflow and the event.
       const start = JSON.parse(json) as Start;
       const definition = workflows.get(start.workflow);
-      if (definition && hasDeclarations(definition))
+      if (definition && hasDeclarations(definition)) {
         validated.set(start.workflow, withValidation(definition, start, screen));
+        Object.assign(instance, { events: validatedEventWaits(instance, definition) });
+      }
       hasStarted = true;
     }
     instance.deliver(json);

@@ -30,6 +30,14 @@ const bodies = {
     await ctx.signal('close');
     return amounts;
   },
+  receive: async (ctx) => {
+    const next = () => ctx.waitForEvent('paid', { timeout: '1h' }).catch(String);
+    return [await next(), await next(), (await next()) ?? 'timeout'];
+  },
+  publish: async (ctx) => {
+    await ctx.runs.publish('paid', '5');
+    return ctx.runs.publish('paid', 6).catch(String);
+  },
   handle: async (ctx) => {
     const amounts = [];
     ctx.on('slow', (amount) => amounts.push(amount), { input: even });
@@ -129,6 +137,26 @@ it.each([
     await run.signal('close');
   };
   expect((await testWorkflow(file, { input: 'handle', during })).value).toEqual([]);
+});
+
+describe('a declared event', () => {
+  const refusal =
+    'TypeError: the payload of the event paid does not match its schema: expected digits';
+
+  it('gives a wait the output of its schema, or rejects it', async () => {
+    const during = async (run) => {
+      await run.publish('paid', 'many');
+      await run.publish('paid', '5');
+    };
+    const run = await testWorkflow(file, { input: 'receive', during });
+    expect(run.value).toEqual([refusal, 5, 'timeout']);
+  });
+
+  it('is published as it was given, unless its schema refuses it', async () => {
+    const { value, published } = await testWorkflow(file, { input: 'publish' });
+    expect(value).toBe(refusal);
+    expect(published.map(({ payload }) => payload)).toEqual(['5']);
+  });
 });
 
 describe('the payload of a declared event that starts a run', () => {

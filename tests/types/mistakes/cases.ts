@@ -27,6 +27,7 @@ const testing = (options: string): string =>
   `await testWorkflow<typeof cart>('./shop.ts#cart', {\n${options},\n});`;
 
 const SIGNALS = `"approval" | "checkout" | "note"`;
+const EVENTS = `"order.lost" | "order.paid"`;
 const STRING_FOR_BOOLEAN = "'string' is not assignable to parameter of type 'boolean'";
 
 export const MISTAKES: readonly Mistake[] = [
@@ -125,9 +126,39 @@ export const MISTAKES: readonly Mistake[] = [
 
   // Events.
   mistake(
+    'a wait for a misspelt event',
+    declaring(`await ctx.waitForEvent('order.«paid¦payed»');`),
+    EVENTS,
+  ),
+  mistake(
+    'a match with a misspelt path',
+    declaring(`await ctx.waitForEvent('order.paid', { match: { 'order.«id¦ID»': '7' } });`),
+    "'order.ID'' does not exist",
+  ),
+  mistake(
+    'a match with a value of another type',
+    declaring(`await ctx.waitForEvent('order.paid', { match: { 'order.id': «'7'¦7» } });`),
+    "'number' is not assignable to type 'string'",
+  ),
+  mistake(
+    'a forgotten timeout of an event',
+    declaring(`(await ctx.waitForEvent('order.paid', { timeout: '1d' }))«?.¦.»cents;`),
+    "possibly 'undefined'",
+  ),
+  mistake(
+    'a misspelt event of a workflow',
+    declaring(`await ctx.runs.publish('order.«lost¦lots»', { reason: 'rain' });`),
+    EVENTS,
+  ),
+  mistake(
+    'an event that lacks a field',
+    declaring(`await ctx.runs.publish('order.paid', { order: { id: '7' }«, cents: 1¦» });`),
+    "Property 'cents' is missing",
+  ),
+  mistake(
     'a misspelt event of the application',
     `await app.publish('order.«lost¦lots»', { reason: 'rain' });`,
-    `"order.lost" | "order.paid"`,
+    EVENTS,
   ),
   mistake(
     'an event with another payload',
@@ -137,7 +168,7 @@ export const MISTAKES: readonly Mistake[] = [
   mistake(
     'a subscription to a misspelt event',
     `workflow('w', async () => 1, {\nevents, on: ['order.«paid¦payed»'],\n});`,
-    `"order.lost" | "order.paid"`,
+    EVENTS,
   ),
   mistake(
     'a subscription to an event whose payload is not the input',

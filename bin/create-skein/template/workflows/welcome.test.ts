@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { testWorkflow } from 'skein/testing';
+import type welcome from './welcome.ts';
 
 test('greets every guest, wherever the node crashes', async () => {
   const file = new URL('./welcome.ts', import.meta.url);
-  const run = await testWorkflow(file, {
+  const run = await testWorkflow<typeof welcome>(file, {
     input: { guests: ['Ada', 'Grace'] },
     calls: {
       hello: {
