@@ -14,7 +14,7 @@ import type {
   ProbedName,
 } from './types/inferred-workflow.ts';
 import type { Untyped, UntypedCalls } from './types/workflow-calls.ts';
-import type { DefinedWorkflow, Workflow, WorkflowOptions } from './types/workflow-definition.ts';
+import type { DefinedWorkflow, Workflow } from './types/workflow-definition.ts';
 
 export type { ActorFailingEvent, RunFailedEvent } from '../contracts/tenants/failure-events.ts';
 export {
@@ -102,11 +102,11 @@ export function workflow<
 export function workflow(
   name: string,
   run: DefinedWorkflow<Untyped, Untyped>['run'],
-  options: WorkflowOptions = {},
+  options: object = {},
 ): Workflow {
   if (typeof name !== 'string' || typeof run !== 'function')
     throw new TypeError('workflow takes a name and an async function');
-  const definition = { ...options, name, run };
+  const definition: Workflow = { ...options, name, run };
   const problem = declarationProblem(definition);
   if (problem !== undefined) throw new TypeError(`workflow ${name}: ${problem}`);
   return definition;
