@@ -39,11 +39,16 @@ export {
   type WorkerDelegation,
   type WorkerDelegations,
 } from './delegation/workers-hook.ts';
-export { type ActorMessage, readActorMessage } from './durable/actor-message.ts';
+export {
+  type ActorMessage,
+  checkIdentity,
+  packArguments,
+  readActorMessage,
+} from './durable/actor-message.ts';
 export { sandboxedTurns } from './durable/complete-turn.ts';
+export { createsActor } from './durable/connection-turns.ts';
 export { ActorWaits } from './durable/deadlock-detection.ts';
 export {
-  causeOf,
   type DurableActorType,
   durableActorType,
   type KindOptions,
@@ -51,6 +56,7 @@ export {
   stateAdoption,
   type TurnRunner,
 } from './durable/durable-actor-type.ts';
+export { causeOf } from './durable/envelope.ts';
 export type { TurnDependencies } from './durable/execute-turn.ts';
 export {
   type ActorCode,
@@ -81,6 +87,7 @@ export {
   checkMethod,
   failureOfStopped,
   failureOfUnfit,
+  hasRichValues,
   readTurnOutput,
 } from './durable/turn-output.ts';
 export type {

@@ -20,6 +20,22 @@ export type {
   RepairResult,
 } from './actors/actor-repair.ts';
 export { type Address, formatAddress, parseAddress } from './actors/address.ts';
+export {
+  type ActorSockets,
+  CONNECTION_REPORT_MS,
+  type ConnectionFacts,
+  type ConnectionOpening,
+  type ConnectionReport,
+  type ConnectionSocket,
+  connectionEnded,
+  connectionNameOf,
+  type DisconnectReason,
+  type EndedSocket,
+  type OpenedConnection,
+  type PolledPage,
+  type TransientEvent,
+  type TransientMessage,
+} from './actors/connections.ts';
 export type {
   ActorDeclaration,
   ActorShape,
@@ -496,6 +512,7 @@ export {
   unknownOption,
 } from './validation/known-options.ts';
 export { mapSubschemas, type SchemaObject } from './validation/subschemas.ts';
+export { isPacked, packValue, unpackValue } from './values/actor-values.ts';
 export {
   canonicalJson,
   checkedCanonicalJson,

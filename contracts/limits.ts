@@ -319,6 +319,8 @@ export const LIMITS = {
   actorStorageKeyBytes: KIB,
   /** The storage reads that a sandboxed turn requests at once. */
   actorReadBatch: 500,
+  /** The identity of a caller, as JSON. A token carries it, and must fit into a request's headers. */
+  actorIdentityBytes: 4 * KIB,
   /** One stored value, or the payload of a reminder, event or durable message. */
   actorValueBytes: 2 * MIB,
   /** What one turn of a virtual actor may write, or read with one `range`. */

@@ -2,6 +2,8 @@
  * `skein/actor`: defines a durable actor in one file, and types its clients. This module is bundled
  * into the sandbox and into browsers, so it imports only types.
  */
+import type { Connection, Connections, EndedConnection } from './actor-connections.ts';
+import type { Argument, TypeIn } from './actor-schemas.ts';
 import type {
   ActorStorage,
   FiredReminder,
@@ -10,7 +12,7 @@ import type {
   TurnContext,
 } from './skill.ts';
 
-export type { ActorStorage, FiredReminder, StorageRange };
+export type { ActorStorage, Connection, Connections, EndedConnection, FiredReminder, StorageRange };
 
 /** A [Standard Schema](https://standardschema.dev), such as a schema of zod, valibot or ArkType. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -24,24 +26,23 @@ export interface StandardSchema<Input = unknown, Output = Input> {
 
 type Schemas = Readonly<Record<string, StandardSchema>>;
 type NoSchemas = Record<never, never>;
-type TypeIn<Schema, Side extends 'input' | 'output'> = Schema extends StandardSchema
-  ? NonNullable<Schema['~standard']['types']>[Side]
-  : never;
-
-/** The argument is optional if its type allows `undefined`, and absent if it has no type. */
-type Argument<T> = [T] extends [never]
-  ? [input?: undefined]
-  : undefined extends T
-    ? [input?: T]
-    : [input: T];
 
 /**
  * The `ctx` of a method or reminder. Changes, events and messages take effect together when the turn
  * is committed, and not at all if it fails.
  */
-export interface DurableContext<Events = NoSchemas>
+export interface DurableContext<Events = NoSchemas, Transient = NoSchemas, Identity = unknown>
   extends Omit<SkillContext, 'emit'>,
     Omit<TurnContext, 'publish' | 'send'> {
+  /**
+   * Who makes this call or holds this connection, as the application's server has stated it in a token or a call. It is
+   * undefined if that has stated none, and in a reminder or a durable message.
+   */
+  readonly identity: Identity | undefined;
+  /** The ID of the connection that has caused this turn, if one has. */
+  readonly connectionId: string | undefined;
+  /** Lists the clients that are connected to this actor, and sends them transient events. */
+  readonly connections: Connections<Transient, Identity>;
   /** Publishes one of the declared `events` to the actor's subscribers. */
   readonly publish: <Type extends keyof Events & string>(
     type: Type,
@@ -66,19 +67,15 @@ export interface DurableContext<Events = NoSchemas>
   ) => void;
 }
 
-type Method<State, Input, Events> = (
-  state: State,
-  input: Input,
-  ctx: DurableContext<Events>,
-) => unknown;
+type Method<State, Input, Context> = (state: State, input: Input, ctx: Context) => unknown;
 
-type MethodsFor<State, Input, Events> = {
+type MethodsFor<State, Input, Context> = {
   readonly [Name in keyof Input]: Method<
     State,
     Name extends keyof Input ? TypeIn<Input[Name], 'output'> : never,
-    Events
+    Context
   >;
-} & Readonly<Record<string, Method<State, never, Events>>>;
+} & Readonly<Record<string, Method<State, never, Context>>>;
 
 type LimitName =
   | 'cpuMs'
@@ -91,13 +88,21 @@ type LimitName =
   | 'hostCallsPerSecond';
 
 /** The definition of a durable actor. Each key identifies one actor of this kind. */
-export interface DurableActor<Kind extends string, State, Methods, Input, Events> {
+export interface DurableActor<
+  Kind extends string,
+  State,
+  Methods,
+  Input,
+  Events,
+  Transient = NoSchemas,
+  Identity = unknown,
+> {
   /** The name of the actor type: up to 64 letters, digits, `-` and `_`, starting with a lowercase letter. */
   readonly kind: Kind;
   /** Shown by `skein skills ls`. */
   readonly description?: string;
   /**
-   * Creates the state of a new key: a JSON object of at most 64 KiB. Default `{}`. An existing actor gets the fields that a
+   * Creates the state of a new key: a plain object of at most 64 KiB. Default `{}`. An existing actor gets the fields that a
    * later version adds here.
    */
   readonly state?: (key: string) => State;
@@ -113,13 +118,44 @@ export interface DurableActor<Kind extends string, State, Methods, Input, Events
   readonly input?: Input;
   /** The schema of each event that the actor publishes. `typed<T>()` gives a type without validation. */
   readonly events?: Events;
-  /** Each method is called as `(state, input, ctx)`, changes `state` in place, and returns JSON. */
+  /** The schema of each event that the actor sends through `ctx.connections`. Such events are not stored. */
+  readonly transientEvents?: Transient;
+  /** Validates and types the identity of callers. An actor that declares it refuses a connection without one. */
+  readonly identity?: StandardSchema<unknown, Identity>;
+  /** Each method is called as `(state, input, ctx)`, changes `state` in place, and returns the reply. */
   readonly methods: Methods;
+  /** Handles a new connection, before any of its calls. If it throws, the connection is refused. */
+  readonly onConnect?: Method<
+    NoInfer<State>,
+    Connection<NoInfer<Identity>>,
+    DurableContext<NoInfer<Events>, NoInfer<Transient>, NoInfer<Identity>>
+  >;
+  /** Handles the end of each accepted connection, once. If it throws, it is retried like a durable message. */
+  readonly onDisconnect?: Method<
+    NoInfer<State>,
+    EndedConnection<NoInfer<Identity>>,
+    DurableContext<NoInfer<Events>, NoInfer<Transient>, NoInfer<Identity>>
+  >;
+  /**
+   * Derives up to 32 labels from the state, by which actors are listed and filtered. It is called at the end of each turn
+   * that may change the state. A label is stored as text, and is left out if it is null or undefined.
+   */
+  readonly summary?: (
+    state: NoInfer<State>,
+    key: string,
+  ) => Readonly<Record<string, string | number | boolean | null | undefined>>;
   /** The names of the methods that only read. They commit nothing, and a change fails with ACTOR_READ_ONLY. */
   readonly readOnly?: readonly string[];
   /** A handler for each name that is passed to `ctx.remind`. `close` also handles `close.1`, `close.2` and so on. */
   readonly reminders?: Readonly<
-    Record<string, Method<NoInfer<State>, FiredReminder, NoInfer<Events>>>
+    Record<
+      string,
+      Method<
+        NoInfer<State>,
+        FiredReminder,
+        DurableContext<NoInfer<Events>, NoInfer<Transient>, NoInfer<Identity>>
+      >
+    >
   >;
   /** The capabilities that the actor requests, as in `skill.json`. Default: only `log`. */
   readonly capabilities?: {
@@ -136,8 +172,15 @@ export interface DurableActor<Kind extends string, State, Methods, Input, Events
 }
 
 /** What `defineDurableActor` returns. */
-export interface DefinedActor<Kind extends string, State, Methods, Input, Events>
-  extends DurableActor<Kind, State, Methods, Input, Events> {
+export interface DefinedActor<
+  Kind extends string,
+  State,
+  Methods,
+  Input,
+  Events,
+  Transient = NoSchemas,
+  Identity = unknown,
+> extends DurableActor<Kind, State, Methods, Input, Events, Transient, Identity> {
   /** A unit test may call a handler with a `ctx` that has only what it uses. */
   readonly reminders?: Readonly<
     // biome-ignore lint/suspicious/noExplicitAny: The context gains members with new releases.
@@ -147,14 +190,15 @@ export interface DefinedActor<Kind extends string, State, Methods, Input, Events
 
 /** Any result of `defineDurableActor`. */
 // biome-ignore lint/suspicious/noExplicitAny: The handlers of every definition must be assignable.
-export type AnyDurableActor = DurableActor<string, any, object, any, any>;
+export type AnyDurableActor = DurableActor<string, any, object, any, any, any, any>;
 
 type MethodOf<Actor> = Actor extends { readonly methods: infer Methods }
   ? keyof Methods & string
   : string;
-type SchemasOf<Actor, Field extends 'input' | 'events'> = Actor extends AnyDurableActor
-  ? NonNullable<Actor[Field]>
-  : never;
+type SchemasOf<
+  Actor,
+  Field extends 'input' | 'events' | 'transientEvents',
+> = Actor extends AnyDurableActor ? NonNullable<Actor[Field]> : never;
 type HandlerOf<Actor, Name> = Actor extends { readonly methods: infer Methods }
   ? Methods[Name & keyof Methods]
   : never;
@@ -185,6 +229,24 @@ export type EventOf<Actor> = {
   };
 }[keyof SchemasOf<Actor, 'events'> & string];
 
+/** An event that reaches only the connections of an actor. It is not stored, and so has no sequence. */
+export type TransientEventOf<Actor> = {
+  [Type in keyof SchemasOf<Actor, 'transientEvents'> & string]: {
+    readonly sequence?: undefined;
+    readonly type: Type;
+    readonly payload: OrNull<TypeIn<SchemasOf<Actor, 'transientEvents'>[Type], 'output'>>;
+    /** When it was sent, in milliseconds since the Unix epoch. */
+    readonly atMs: number;
+  };
+}[keyof SchemasOf<Actor, 'transientEvents'> & string];
+
+/** The identity of an actor's callers. It is `unknown` if the actor declares none. */
+export type IdentityOf<Actor> = Actor extends {
+  readonly identity?: StandardSchema<unknown, infer Identity>;
+}
+  ? Identity
+  : unknown;
+
 /** The options of one method call. */
 export interface ActorCallOptions {
   /** Makes the call safe to retry: it is processed once, and a repeat gets the first reply. */
@@ -193,6 +255,8 @@ export interface ActorCallOptions {
   readonly timeoutMs?: number;
   /** Texts about the caller, for the tools of the runs that the call leads to. It needs an API key, and not a token. */
   readonly context?: Readonly<Record<string, string>>;
+  /** Becomes the method's `ctx.identity`, for a server that calls on behalf of a user. It needs an API key, and not a token. */
+  readonly identity?: unknown;
 }
 
 /** The options of a subscription. */
@@ -226,6 +290,61 @@ export interface ActorClient<Actor extends AnyDurableActor, Options = ActorCallO
   };
   /** Yields each event once and in order, through passivation and failover. */
   readonly events: (options?: ActorEventOptions) => AsyncGenerator<EventOf<Actor>, void, undefined>;
+}
+
+/** The options of an actor token. */
+export interface ActorTokenOptions<Actor extends AnyDurableActor = AnyDurableActor> {
+  /** The methods that the token may call. Default: all. An empty list allows only subscribing. */
+  readonly methods?: readonly (object extends Actor['methods'] ? string : keyof Actor['methods'])[];
+  /** Whether the token may subscribe and connect. Default true. */
+  readonly events?: boolean;
+  /** Default 15 minutes, at most one hour. */
+  readonly expiresInMs?: number;
+  /** Who holds the token, in up to 4 KiB. The actor reads it as `ctx.identity`. The holder can read it too, but cannot change it. */
+  readonly identity?: IdentityOf<Actor>;
+}
+
+/** The options of a connection. */
+export interface ActorConnectOptions<Actor extends AnyDurableActor = AnyDurableActor> {
+  /** Who connects. It needs an API key, because a token has its own identity. */
+  readonly identity?: IdentityOf<Actor>;
+  /** Closes the connection. */
+  readonly signal?: AbortSignal;
+  /** Called when the connection has opened, and after each failure from which it will recover. */
+  readonly onStatus?: (status: SubscriptionStatus) => void;
+}
+
+/** One WebSocket to an actor, which reconnects by itself. */
+export interface ActorConnection<Actor extends AnyDurableActor> {
+  /** The ID by which the actor knows this connection, once it is open. It changes if the connection was lost for long. */
+  readonly id: string | undefined;
+  /** The actor's methods. The calls of one connection are processed once each, in the order in which they were made. */
+  readonly call: ActorClient<Actor, Pick<ActorCallOptions, 'idempotencyKey' | 'timeoutMs'>>['call'];
+  /**
+   * Yields the events and the transient events since the connection was opened, or the events `after` a sequence. It
+   * ends after `close`, and throws if the actor refuses or closes the connection. A connection has one reader at a time.
+   */
+  readonly events: (
+    options?: Omit<ActorEventOptions, 'onStatus'>,
+  ) => AsyncGenerator<EventOf<Actor> | TransientEventOf<Actor>, void, undefined>;
+  /** Closes the connection once its open calls have ended. It never rejects. */
+  readonly close: () => Promise<void>;
+}
+
+/** The client of an actor in another process. */
+export interface RemoteActorClient<Actor extends AnyDurableActor> extends ActorClient<Actor> {
+  /**
+   * Opens a connection, which the actor learns of.
+   * @example
+   * const lobby = skein.actor<typeof room>('room', 'lobby').connect();
+   * await lobby.call.say('hi');
+   * for await (const event of lobby.events()) console.log(event.type, event.payload);
+   */
+  readonly connect: (options?: ActorConnectOptions<Actor>) => ActorConnection<Actor>;
+  /** Creates a token with which a browser can use this actor and nothing else. It needs an API key. */
+  readonly createToken: (
+    options?: ActorTokenOptions<Actor>,
+  ) => Promise<{ readonly token: string; readonly expiresAt: string }>;
 }
 
 /**
@@ -277,15 +396,19 @@ export function defineDurableActor<
   State extends object = NoSchemas,
   Input extends Schemas = NoSchemas,
   Events extends Schemas = NoSchemas,
+  Transient extends Schemas = NoSchemas,
+  Identity = unknown,
 >(
   definition: DurableActor<
     Kind,
     State,
-    Methods & MethodsFor<State, NoInfer<Input>, Events>,
+    Methods & MethodsFor<State, NoInfer<Input>, DurableContext<Events, Transient, Identity>>,
     Input,
-    Events
+    Events,
+    Transient,
+    Identity
   >,
-): DefinedActor<Kind, State, Methods, Input, Events> {
+): DefinedActor<Kind, State, Methods, Input, Events, Transient, Identity> {
   const problem = problemOf(definition);
   if (problem === undefined) return definition;
   throw Object.assign(new TypeError(`defineDurableActor: ${problem}`), {
@@ -322,10 +445,15 @@ const OPTIONS: Readonly<Record<keyof AnyDurableActor, Rule>> = {
   downMigrations: OBJECT,
   input: OBJECT,
   events: OBJECT,
+  transientEvents: OBJECT,
+  identity: SCHEMA,
   methods: [
     'an object with 1 to 100 methods',
     (value) => isObject(value) && integer(1, 100)[1](Object.keys(value).length),
   ],
+  onConnect: FUNCTION,
+  onDisconnect: FUNCTION,
+  summary: FUNCTION,
   readOnly: [
     'a list of method names',
     (value) => Array.isArray(value) && value.every((name) => typeof name === 'string'),
@@ -345,6 +473,7 @@ const MEMBERS: Readonly<Record<string, readonly [name: RegExp, value: Rule]>> = 
   methods: [METHOD_NAME, FUNCTION],
   input: [METHOD_NAME, SCHEMA],
   events: [NAME, SCHEMA],
+  transientEvents: [NAME, SCHEMA],
   reminders: [NAME, FUNCTION],
   migrations: [/^[1-9]\d*$/, FUNCTION],
   downMigrations: [/^[1-9]\d*$/, FUNCTION],
@@ -369,6 +498,8 @@ function problemOf(definition: unknown): string | undefined {
     }
   const {
     input = {},
+    events = {},
+    transientEvents = {},
     methods,
     readOnly = [],
     migrations = {},
@@ -377,6 +508,9 @@ function problemOf(definition: unknown): string | undefined {
   } = definition as Fields & AnyDurableActor;
   const stray = Object.keys(input).find((name) => !Object.hasOwn(methods, name));
   if (stray !== undefined) return `input.${stray} is the schema of no method`;
+  const twice = Object.keys(transientEvents).find((name) => Object.hasOwn(events, name));
+  if (twice !== undefined)
+    return `${twice} is in both events and transientEvents, so a client could not tell them apart`;
   const missing = readOnly.find((name) => !Object.hasOwn(methods, name));
   if (missing !== undefined) return `readOnly names ${missing}, which is no method`;
   const unused = Object.keys(migrations).find((to) => Number(to) < 2 || Number(to) > version);

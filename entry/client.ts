@@ -4,7 +4,7 @@
  */
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
-import { actorClient } from '../api/client/actor-client.ts';
+import { actorClient, createActorToken } from '../api/client/actor-client.ts';
 import { type ActorRepairs, actorRepairs } from '../api/client/actor-repairs.ts';
 import {
   type ClientOptions,
@@ -54,7 +54,7 @@ import { withoutAbandoned } from '../contracts/runs/stream-reading.ts';
 import type { DeploymentResult, DeploymentVersion } from '../contracts/tenants/deployment.ts';
 import type { PublishedEvent } from '../contracts/tenants/triggers.ts';
 import { canonicalJson } from '../contracts/values/canonical-json.ts';
-import type { ActorClient, AnyDurableActor } from './actor.ts';
+import type { ActorTokenOptions, AnyDurableActor, RemoteActorClient } from './actor.ts';
 
 export type {
   ActorDetailView,
@@ -308,7 +308,7 @@ export class SkeinClient {
    * await lobby.call.say({ text: 'hi' });
    * for await (const event of lobby.events({ after: 0 })) console.log(event.payload);
    */
-  actor<Actor extends AnyDurableActor>(kind: Actor['kind'], key: string): ActorClient<Actor> {
+  actor<Actor extends AnyDurableActor>(kind: Actor['kind'], key: string): RemoteActorClient<Actor> {
     return actorClient(this.#connection, kind, key);
   }
 
@@ -317,27 +317,14 @@ export class SkeinClient {
    * cluster accepts it until it expires; it cannot be revoked.
    *
    * @example
-   * const { token } = await skein.createToken('room', 'lobby', { methods: ['say'] });
+   * const { token } = await skein.createToken('room', 'lobby', { methods: ['say'], identity: { name: 'Ada' } });
    */
   async createToken<Actor extends AnyDurableActor = AnyDurableActor>(
     kind: Actor['kind'],
     key: string,
-    options: {
-      /** The methods that the token may call. Default: all. An empty list allows only subscribing. */
-      readonly methods?: readonly (object extends Actor['methods']
-        ? string
-        : keyof Actor['methods'])[];
-      /** Whether the token may subscribe. Default true. */
-      readonly events?: boolean;
-      /** Default 15 minutes, at most one hour. */
-      readonly expiresInMs?: number;
-    } = {},
+    options: ActorTokenOptions<Actor> = {},
   ): Promise<{ readonly token: string; readonly expiresAt: string }> {
-    refuseUnknown('createToken', options, ['methods', 'events', 'expiresInMs']);
-    const path = `/v1/actors/${encodeURIComponent(kind)}/tokens`;
-    const body = requestBody({ key, ...options });
-    const response = await this.#connection.send({ path, body, isRepeatable: true });
-    return response.json() as Promise<{ token: string; expiresAt: string }>;
+    return createActorToken(this.#connection, { kind, key }, options);
   }
 
   /**
@@ -994,9 +981,15 @@ export class SkeinClient {
    */
   async storedActors(
     kind: string,
-    options: { readonly prefix?: string; readonly after?: string; readonly limit?: number } = {},
+    options: {
+      readonly prefix?: string;
+      /** The labels that an actor's `summary` must have, each as `name=value`. A page before the last can then be short. */
+      readonly labels?: readonly string[];
+      readonly after?: string;
+      readonly limit?: number;
+    } = {},
   ): Promise<ActorPageView> {
-    refuseUnknown('storedActors', options, ['prefix', 'after', 'limit']);
+    refuseUnknown('storedActors', options, ['prefix', 'labels', 'after', 'limit']);
     const query = queryOf(options);
     return this.#request(`/v1/actor-types/${encodeURIComponent(kind)}/actors?${query}`);
   }

@@ -137,11 +137,11 @@ export {
 export type { ApiCall, PolicyStatus, PolicyView } from './policy/node-policy.ts';
 export type {
   ActiveActors,
-  ActorPage,
   ActorTypes,
   ActorViewer,
   ClusterFailures,
 } from './queries/actor-browser.ts';
+export type { ActorPage } from './queries/actor-pages.ts';
 export { failedTurnLines, failedTurnsIn } from './queries/failed-turns.ts';
 export type { Forecast, ForecastStep } from './queries/forecast.ts';
 export type { Percentiles, Span } from './queries/forecast-estimates.ts';
@@ -180,7 +180,7 @@ export {
   type TurnsRequest,
   TurnsRequestSchema,
 } from './services/fault-requests.ts';
-export type { EventPoll, SubscriptionReport } from './services/gateway-support.ts';
+export type { EventPoll, GatewayReport, SubscriptionReport } from './services/gateway-support.ts';
 export type { RegistryReport } from './services/node-skills.ts';
 export { openRegistry, SIGNERS_FILE } from './services/open-registry.ts';
 export { PROCESS_FAULT_TEXT } from './services/process-faults.ts';

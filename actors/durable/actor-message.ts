@@ -3,18 +3,22 @@ import Type from 'typebox';
 import { KEY_BYTES_MAX } from '../../cluster/index.ts';
 import {
   type CallerContext,
+  type ConnectionOpening,
   checkedJson,
   checker,
   checkIdempotencyKey,
   DEFAULT_TENANT,
+  type Failure,
   failure,
   type Json,
   LIMITS,
+  packValue,
   plainCopy,
   type Result,
   success,
   type TenantId,
   type TraceHeaders,
+  UnsupportedValueError,
 } from '../../contracts/index.ts';
 import { CarriedContextSchema, TraceHeadersSchema } from '../../contracts/schemas.ts';
 
@@ -43,6 +47,12 @@ export interface ActorMessage {
   readonly callerTrace?: TraceHeaders;
   /** Texts about the caller, for the tools of the runs that the turn starts, also through other actors. */
   readonly context?: CallerContext;
+  /** Who makes the call, as JSON of up to 4 KiB. A method reads it as `ctx.identity`. */
+  readonly identity?: Json;
+  /** @internal Set by a gateway for a call that has arrived on a connection. */
+  readonly connectionId?: string;
+  /** @internal Set by a gateway to ask for a connection instead of calling a method. */
+  readonly opening?: ConnectionOpening;
 }
 
 const check = checker(
@@ -56,6 +66,18 @@ const check = checker(
       idempotencyKey: Type.Optional(Type.String()),
       callerTrace: Type.Optional(TraceHeadersSchema),
       context: Type.Optional(CarriedContextSchema),
+      identity: Type.Optional(Type.Unsafe<Json>(Type.Unknown())),
+      connectionId: Type.Optional(Type.String({ maxLength: 64 })),
+      opening: Type.Optional(
+        Type.Object(
+          {
+            id: Type.String({ maxLength: 64 }),
+            gateway: Type.String({ minLength: 1, maxLength: 64 }),
+            socket: Type.Integer({ minimum: 1 }),
+          },
+          { additionalProperties: false },
+        ),
+      ),
       timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: 600_000 })),
     },
     { additionalProperties: false },
@@ -64,10 +86,41 @@ const check = checker(
 
 const ASK_MS = 10_000;
 
+/** Fails with ARGUMENT_INVALID unless an identity is JSON within its limit. Null would be taken for no identity. */
+export function checkIdentity(identity: unknown): Failure | undefined {
+  const json = checkedJson(identity, 'identity');
+  if (!json.ok) return json;
+  const [bytes, bytesMax] = [
+    Buffer.byteLength(JSON.stringify(identity)),
+    LIMITS.actorIdentityBytes,
+  ];
+  if (identity !== null && bytes <= bytesMax) return undefined;
+  const found = identity === null ? 'null' : `${bytes} bytes`;
+  const expected = `a value of up to ${bytesMax} bytes, such as the ID and the name of a user`;
+  return failure('ARGUMENT_INVALID', { argument: 'identity', found, expected });
+}
+
+/** Returns the JSON forms of the values that a program in this process passes. Fails with ARGUMENT_INVALID. */
+export function packArguments(given: {
+  readonly payload: unknown;
+  readonly identity: unknown;
+}): Result<Pick<ActorMessage, 'payload' | 'identity'>> {
+  const packed: Record<string, unknown> = {};
+  for (const [argument, value] of Object.entries(given))
+    try {
+      packed[argument] = packValue(value);
+    } catch (thrown) {
+      if (!(thrown instanceof UnsupportedValueError)) throw thrown;
+      const { pointer, found } = thrown;
+      return failure('ARGUMENT_INVALID', { argument, pointer, found, expected: 'plain data' });
+    }
+  return success(packed);
+}
+
 export type ReadActorMessage = Required<
-  Omit<ActorMessage, 'payload' | 'idempotencyKey' | 'callerTrace' | 'context'>
+  Pick<ActorMessage, 'skill' | 'key' | 'type' | 'timeoutMs'>
 > &
-  Pick<ActorMessage, 'context'> & {
+  Pick<ActorMessage, 'context' | 'identity' | 'connectionId' | 'opening'> & {
     readonly payload: Json | undefined;
     readonly tenant: TenantId;
     readonly idempotencyKey: string | undefined;
@@ -86,9 +139,11 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
     return failure('ARGUMENT_INVALID', { argument: argument || 'message', ...checked.mismatch });
   }
   const { skill, key, type, payload, tenant, timeoutMs = ASK_MS } = checked.value;
-  const { idempotencyKey, callerTrace, context } = checked.value;
-  const invalidKey = checkIdempotencyKey(idempotencyKey);
-  if (invalidKey) return invalidKey;
+  const { idempotencyKey, callerTrace, context, identity, connectionId, opening } = checked.value;
+  const invalid =
+    checkIdempotencyKey(idempotencyKey) ??
+    (identity === undefined ? undefined : checkIdentity(identity));
+  if (invalid) return invalid;
   // A lone surrogate would be replaced silently on its way to the sandbox.
   const encodable = checkedJson(payload ?? null, 'payload');
   if (!encodable.ok) return encodable;
@@ -108,5 +163,8 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
     idempotencyKey,
     ...(callerTrace && { callerTrace }),
     ...(context && { context }),
+    ...(identity !== undefined && { identity }),
+    ...(connectionId !== undefined && { connectionId }),
+    ...(opening && { opening }),
   });
 }

@@ -23,7 +23,7 @@ import {
   type RefOf,
 } from '../../kernel/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import type { DurableActorMessage } from './durable-actor-type.ts';
+import type { DurableActorMessage } from './envelope.ts';
 
 export interface ActorWaitsParts {
   readonly system: ActorSystem;

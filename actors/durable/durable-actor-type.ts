@@ -16,23 +16,22 @@ import {
   type VirtualContext,
 } from '../../cluster/index.ts';
 import {
-  type CallerContext,
   type Failure,
   failure,
-  formatDeployment,
   type Json,
   LIMITS,
   type Result,
   SkeinException,
   success,
-  type TenantId,
-  type TraceHeaders,
   type TurnCause,
 } from '../../contracts/index.ts';
+import { applyOutput, type IsPlainKind, sendToConnections } from './apply-output.ts';
+import { accept, createsActor, refuseEnded, resume } from './connection-turns.ts';
+import { causeOf, type DurableActorMessage } from './envelope.ts';
 import { isTooLarge } from './inspect-code.ts';
 import { isReadOnly } from './read-only-turn.ts';
 import { runRequestsIn, sendRunRequests } from './run-messages.ts';
-import { type IsSharedKind, moduleKey, namesOfStored, storedName } from './stored-address.ts';
+import { type IsSharedKind, namesOfStored } from './stored-address.ts';
 import { codeIdOf } from './turn-input.ts';
 import { actorName, failureOfStopped, failureOfUnfit } from './turn-output.ts';
 import type {
@@ -43,21 +42,6 @@ import type {
   StoredActorState,
 } from './turn-request.ts';
 import { UnheardFailures } from './unheard-failures.ts';
-
-/** The envelope of every message to such an actor. The skill's own message type is inside. */
-export interface DurableActorMessage {
-  readonly type: string;
-  readonly payload?: Json | undefined;
-  readonly idempotencyKey?: string;
-  /** Release 454d930a sends and reads the caller's trace only here. */
-  readonly callerTrace?: TraceHeaders;
-  /** The context of the client whose call has led to this message. */
-  readonly context?: CallerContext;
-  /** The address of the actor whose turn waits for the reply. Earlier releases do not send it. */
-  readonly from?: string;
-  /** Set if a run or an actor makes the call. Earlier releases do not send it. */
-  readonly caller?: Caller;
-}
 
 type DurableActorHandlers = {
   readonly message: (
@@ -122,9 +106,6 @@ export type KindOptions = Pick<
   | 'mailboxCapacity'
 >;
 
-/** Returns whether a kind is a plain virtual actor type, which has neither tenants nor an envelope. */
-export type IsPlainKind = (kind: string) => boolean;
-
 /** Defines the virtual actor type of a durable actor. */
 export function durableActorType(
   kind: string,
@@ -184,24 +165,25 @@ export function durableActorType(
     if (stopped) return fail(stopped);
     const requests = runRequestsIn(ended.value);
     if (!requests.ok) return fail(requests);
-    const { reply, version, stateVersion, fields, code, codeId } = ended.value;
+    const { reply, code } = ended.value;
     if (isReadOnly(ended.value.code.manifest, cause)) {
+      sendToConnections(ended.value, ctx);
       if (ended.value.passivate) ctx.passivate();
       return success(reply);
     }
+    const answer = message?.opening
+      ? accept(skill, message.opening, ended.value, ctx)
+      : success(reply);
+    if (!answer.ok) return fail(answer);
     moveReceipts(state, ctx);
     if (keyed) addReceipt(keyed, reply ?? null, ctx);
     if (state.isErased) ctx.cancelReminder(EXPIRY);
     delete state.isErased;
-    apply(ended.value, { tenant, context }, ctx, isPlainKind, isSharedKind);
-    sendRunRequests(requests.value, ended.value.code, { tenant, callerTrace, context }, ctx);
-    state.data = ended.value.state as Json;
-    state.version = version;
-    if (stateVersion === undefined) delete state.stateVersion;
-    else state.stateVersion = stateVersion;
-    if (fields) state.$fields = { code: codeId ?? codeIdOf(code), known: fields };
+    applyOutput(ended.value, { tenant, context }, ctx, isPlainKind, isSharedKind);
+    sendRunRequests(requests.value, code, { tenant, callerTrace, context }, ctx);
+    if (state.data !== null || createsActor(ended.value, cause)) storeState(ended.value, state);
     if (ended.value.erase) ctx.erase();
-    return success(reply);
+    return answer;
   };
   return defineVirtualActor<StoredActorState, DurableActorHandlers>({
     kind,
@@ -209,7 +191,7 @@ export function durableActorType(
     initial: () => ({ data: null, version: null }),
     receive: {
       message: async (state, message, ctx) => {
-        const { type, payload = null, idempotencyKey: key } = message;
+        const { type, payload = null, idempotencyKey: key, opening, connectionId } = message;
         const cause = causeOf(message);
         if (ctx.messageId !== undefined) {
           const ended = await turn(state, cause, `${ctx.address}#${ctx.messageId}`, ctx, message);
@@ -217,12 +199,23 @@ export function durableActorType(
           if (!ended.ok) throw new SkeinException(ended.error);
           return ended;
         }
+        const name = (): string => {
+          const names = describeTurn(kind, cause, ctx);
+          return actorName(names.skill, names.key);
+        };
+        const refusal = (): Failure | undefined =>
+          connectionId === undefined ? undefined : refuseEnded(name(), connectionId, ctx);
+        if (opening)
+          return (
+            resume(name(), opening, ctx) ??
+            turn(state, cause, `${ctx.address}#${opening.id}`, ctx, message)
+          );
         if (key === undefined)
-          return turn(state, cause, `${ctx.address}#${randomName(ctx)}`, ctx, message);
-        const keyed = keyedMessage(key, type, payload);
+          return refusal() ?? turn(state, cause, `${ctx.address}#${randomName(ctx)}`, ctx, message);
+        const keyed = keyedMessage(key, type, payload, message.identity);
         // A turn that failed has no receipt and runs again, so its side effects keep their keys.
         const task = `${ctx.address}#${keyed.receipt.join('')}`;
-        const repeated = replyToRepeat(keyed, state, ctx) ?? unheard.take(task, ctx);
+        const repeated = replyToRepeat(keyed, state, ctx) ?? unheard.take(task, ctx) ?? refusal();
         if (repeated) {
           describeTurn(kind, cause, ctx);
           return repeated;
@@ -251,6 +244,17 @@ export function durableActorType(
   });
 }
 
+function storeState(output: EndedTurn, state: StoredActorState): void {
+  const { version, stateVersion, fields, summary, code, codeId } = output;
+  state.data = output.state as Json;
+  state.version = version;
+  if (stateVersion === undefined) delete state.stateVersion;
+  else state.stateVersion = stateVersion;
+  if (fields) state.$fields = { code: codeId ?? codeIdOf(code), known: fields };
+  if (summary) state.$summary = summary;
+  else if (state.$summary) delete state.$summary;
+}
+
 const isFinal = ({ error }: Failure): boolean => !error.retryable && !REFUSALS.has(error.code);
 
 /** Names the actor and the method in the turn's report as its code knows them, and returns the actor's names. */
@@ -264,48 +268,6 @@ function describeTurn(
   ctx.describe?.({ tenant: names.tenant, kind: names.skill, key: names.key, method });
   return names;
 }
-
-/**
- * Applies a turn's output, apart from its state and its erasure.
- * @throws A `SkeinException` with ARGUMENT_INVALID or ACTOR_STORAGE_FULL, which rolls back the turn.
- */
-function apply(
-  output: EndedTurn,
-  { tenant, context }: { readonly tenant: TenantId; readonly context: CallerContext | undefined },
-  ctx: VirtualContext,
-  isPlainKind: IsPlainKind,
-  isSharedKind?: IsSharedKind,
-): void {
-  const { reminders, writes = [], events = [], messages = [], passivate } = output;
-  const { deployment } = output.code;
-  const sender = {
-    ...(deployment && { caller: { kind: 'code', version: formatDeployment(deployment) } }),
-    ...(context && { context }),
-  };
-  // Deletions come first, so that a turn can replace entries in a storage that is full.
-  for (const { key, value } of writes) if (value === undefined) ctx.storage?.delete(key);
-  for (const { key, value } of writes) if (value !== undefined) ctx.storage?.put(key, value);
-  for (const { type, payload } of events) ctx.publish?.(type, payload);
-  for (const { type, payload, ...receiver } of messages) {
-    const { kind, key } = storedName({ ...receiver, tenant }, isSharedKind);
-    if (isPlainKind(kind)) ctx.send?.({ kind, key }, type, payload ?? null);
-    else ctx.send?.({ kind, key: moduleKey(tenant, key) }, 'message', { type, payload, ...sender });
-  }
-  for (const wanted of reminders) {
-    if ('cancel' in wanted) ctx.cancelReminder(wanted.name);
-    else {
-      const time = 'afterMs' in wanted ? { afterMs: wanted.afterMs } : { everyMs: wanted.everyMs };
-      ctx.remind(wanted.name, time, wanted.payload, wanted.isOptional === true);
-    }
-  }
-  if (passivate) ctx.passivate();
-}
-
-/** Returns the cause of a message's turn, which records whether the payload was omitted. */
-export const causeOf = ({ type, payload }: DurableActorMessage): TurnCause =>
-  payload === undefined
-    ? { kind: 'message', type, payload: null, isOmitted: true }
-    : { kind: 'message', type, payload };
 
 const queuedTurns = (ctx: VirtualContext, max: number): readonly QueuedTurn[] =>
   (ctx.queued?.(max) ?? []).map((queued) => {

@@ -99,12 +99,13 @@ export function adoptedRecord(
     const reason = `${pointer}: found ${found}, expected ${expected}`;
     return failure('VIRTUAL_STATE_INVALID', { actor, reason });
   }
-  const { state, stateVersion, fields = [] } = output.value;
+  const { state, stateVersion, fields = [], summary } = output.value;
   return success({
     data: state as Json,
     version,
     ...(stateVersion !== undefined && { stateVersion }),
     $fields: { code: codeId, known: fields },
+    ...(summary && { $summary: summary }),
   });
 }
 

@@ -1,6 +1,6 @@
 /** Presents the stored record of a package's actor as its author knows it. */
-import type { ActorInspection } from '../../contracts/index.ts';
-import type { DurableActorMessage } from './durable-actor-type.ts';
+import type { ActorInspection, Json } from '../../contracts/index.ts';
+import type { DurableActorMessage } from './envelope.ts';
 import type { StoredActorState } from './turn-request.ts';
 
 /** Unwraps the state and the failed messages, and leaves out the idempotency receipts. */
@@ -17,7 +17,11 @@ export function inspectionOfDurableActor({
     // The only reminder of an erased actor expires its receipts.
     reminders: isErased ? [] : stored.reminders,
     failedMessages: stored.failedMessages.map((failed) => {
-      const { type, payload = null } = Object(failed.payload) as Partial<DurableActorMessage>;
+      const {
+        type,
+        disconnected,
+        payload = (disconnected as Json | undefined) ?? null,
+      } = Object(failed.payload) as Partial<DurableActorMessage>;
       return failed.type === 'message' && typeof type === 'string'
         ? { ...failed, type, payload }
         : failed;

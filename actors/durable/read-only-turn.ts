@@ -15,6 +15,7 @@ const HARMLESS: ReadonlySet<string> = new Set([
   'fields',
   'passivate',
   'stopped',
+  'transient',
 ]);
 const CHANGES: Readonly<Record<string, string>> = {
   isStateChanged: 'change the state',
@@ -23,6 +24,7 @@ const CHANGES: Readonly<Record<string, string>> = {
   reminders: 'set or cancel a reminder',
   runs: 'start, signal or cancel a run',
   erase: 'erase the actor',
+  closes: 'close a connection',
 };
 
 /** Returns whether a turn calls a method that the manifest declares as read-only. */

@@ -57,7 +57,10 @@ interface TypeHistory {
 
 const NONE: ChainOutputs = success({ outputs: [], inputBytes: 0 });
 /** Reminder names are unbounded, so all reminders count as one type. */
-const typeOf = (cause: TurnCause): string => (cause.kind === 'message' ? cause.type : '');
+function typeOf(cause: TurnCause): string {
+  if (cause.kind === 'message') return cause.type;
+  return cause.kind === 'connection' ? `$${cause.name}` : '';
+}
 
 export class TurnLane {
   readonly #timers: Timers;

@@ -4,6 +4,7 @@ import {
   checker,
   type Failure,
   failure,
+  isPacked,
   nearest,
   type Result,
   type SkillManifest,
@@ -57,10 +58,21 @@ export function failureOfStopped(
     found: printable(found, 200),
     expected: printable(expected, 300),
   };
-  const of = cause?.kind === 'message' ? `${skill}.${cause.type}` : skill;
+  const handler =
+    cause?.kind === 'message' ? cause.type : cause?.kind === 'connection' && cause.name;
+  const of = handler ? `${skill}.${handler}` : skill;
   return stopped.input
     ? failure('INPUT_INVALID', { of, ...mismatch })
     : failure('SKILL_OUTPUT_INVALID', { skill, ...mismatch });
+}
+
+/** Returns whether a turn returns, stores or sends a value that is more than JSON. */
+export function hasRichValues(output: TurnOutput): boolean {
+  const { state, reply, writes = [], events = [], messages = [], reminders } = output;
+  const payloads = [...events, ...messages, ...reminders].map(
+    (each) => 'payload' in each && each.payload,
+  );
+  return [state, reply, ...writes.map(({ value }) => value), ...payloads].some(isPacked);
 }
 
 /** Returns MESSAGE_UNHANDLED if the actor of a manifest has no such method. */

@@ -22,6 +22,8 @@ export interface StoredActorState {
   stateVersion?: number;
   /** The fields that the initial states of its code have had, and the latest code that was checked for new ones. */
   $fields?: { readonly code: string; readonly known: readonly string[] };
+  /** The labels that the `summary` of its code has derived from the data. */
+  $summary?: Readonly<Record<string, string>>;
   /** Written only by earlier releases. The next turn moves them to rows of their own. */
   receipts?: readonly MessageReceipt[];
   /** An earlier release has erased the actor, and its record remains only until its receipts expire. */

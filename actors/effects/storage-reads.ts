@@ -2,6 +2,7 @@
 import Type from 'typebox';
 import type { VirtualContext } from '../../cluster/index.ts';
 import {
+  type ConnectionFacts,
   checker,
   errorOf,
   failure,
@@ -18,11 +19,18 @@ import type { ActorSystem } from '../../kernel/index.ts';
 /** The part of an actor's stored data that answers reads. */
 export interface ReadableStorage extends Pick<VirtualStorage, 'get' | 'range'> {
   readonly lastEvent: () => number;
+  /** Yields the open connections in a fixed order, after the one with this ID. */
+  readonly connections: (afterId: string | undefined) => Iterable<ConnectionFacts>;
 }
 
-/** Returns what a turn may read. A node sets both members of the context. */
-export const readableIn = ({ storage, lastEvent }: VirtualContext): ReadableStorage =>
-  ({ get: storage?.get, range: storage?.range, lastEvent }) as ReadableStorage;
+/** Returns what a turn may read. A node sets all these members of the context. */
+export const readableIn = ({ storage, lastEvent, connections }: VirtualContext): ReadableStorage =>
+  ({
+    get: storage?.get,
+    range: storage?.range,
+    lastEvent,
+    connections: (afterId) => connections?.list(afterId),
+  }) as ReadableStorage;
 
 /** An answer ends with the entry that reaches this length, and a batch with the answer that does. */
 export const ANSWER_LENGTH = 256 * 1024;
@@ -73,14 +81,20 @@ function answerOf(storage: ReadableStorage, read: StorageRead): string {
     const value = storage.get(read.key);
     return JSON.stringify(value === undefined ? [] : [value]);
   }
+  return 'connectionsAfter' in read
+    ? pageOf(storage.connections(read.connectionsAfter ?? undefined), Infinity)
+    : pageOf(entriesOf(storage, read), read.limit);
+}
+
+function pageOf(all: Iterable<unknown>, limit: number): string {
   const entries: string[] = [];
   let length = 0;
   const page = (isLast: boolean): string => `{"entries":[${entries.join()}],"isLast":${isLast}}`;
-  for (const entry of entriesOf(storage, read)) {
+  for (const entry of all) {
     const text = JSON.stringify(entry);
     entries.push(text);
     length += text.length;
-    if (entries.length >= read.limit || length >= ANSWER_LENGTH) return page(false);
+    if (entries.length >= limit || length >= ANSWER_LENGTH) return page(false);
   }
   return page(true);
 }

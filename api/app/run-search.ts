@@ -111,7 +111,8 @@ const FIELDS = ['state', 'workflow', 'version', 'labels', 'code', 'ids', 'allTen
 const QUERY_IDS_MAX = 500;
 const JOB_OPTIONS = ['dryRun', 'perSecond', 'limit', 'idempotencyKey'];
 
-function labelsOf(labels: unknown): readonly string[] {
+/** Returns labels as a filter of the HTTP API has them. Throws ARGUMENT_INVALID. */
+export function labelsOf(labels: unknown): readonly string[] {
   // A Map has no own properties, so it would select the runs with any labels.
   if (Object.prototype.toString.call(labels) !== '[object Object]')
     throw invalidArgument('labels', shown(labels), "a plain object such as { team: 'a' }");

@@ -3,6 +3,7 @@
 import type { ErasureReport } from '../../contracts/tenants/erasure.ts';
 import { type ActorRepairs, actorRepairs } from '../client/actor-repairs.ts';
 import type { TenantUsage } from '../http/usage.ts';
+import { actorsApi, type TenantActors } from './actor-search.ts';
 import { type EraseOptions, erase, type RunsToErase } from './erasures.ts';
 import type { Requests } from './requests.ts';
 import { runsApi, type TenantRuns } from './run-search.ts';
@@ -15,6 +16,8 @@ import { readUsage, type UsagePeriod } from './usage.ts';
 export interface TenantApi extends TenantCode, TenantTriggers {
   /** Lists and counts the tenant's runs, and applies an action to all that match a filter. */
   readonly runs: TenantRuns;
+  /** Lists the tenant's actors by their keys and summaries. */
+  readonly actors: TenantActors;
   /** Finds and repairs the tenant's stuck actors. */
   readonly actorRepairs: ActorRepairs;
   /** The tenant's own secrets. */
@@ -30,6 +33,7 @@ export const tenantApi = (requests: Pick<Requests, 'send'>): TenantApi => ({
   ...tenantCode(requests),
   usage: (period) => readUsage(requests, period),
   runs: runsApi(requests),
+  actors: actorsApi(requests),
   actorRepairs: actorRepairs((path, body) => requests.send({ path, ...(body && { body }) })),
   secrets: secretsApi(requests),
   erase: (runs, options) => erase(requests, '/v1/erasures', runs || {}, options),

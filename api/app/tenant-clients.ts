@@ -30,7 +30,7 @@ export class TenantClients {
   readonly #collected = new FinalizationRegistry((name: string) => {
     if (!this.#connections.get(name)?.deref()) this.#connections.delete(name);
   });
-  #isClosed = false;
+  readonly #closing = new AbortController();
 
   constructor(
     connection: Connection,
@@ -52,7 +52,11 @@ export class TenantClients {
       ...tenantApi(requests),
       start: (name, ...[input, how]) => runs.start(name, input, how) as never,
       run: (id) => runs.handle(id) as never,
-      actor: (kind, key) => actorClient(connection, kind, key, (call) => requests.track(call)),
+      actor: (kind, key) =>
+        actorClient(connection, kind, key, {
+          track: (call) => requests.track(call),
+          closing: this.#closing.signal,
+        }),
     };
     const opened = { client, requests, runs };
     this.#opened.set(connection, opened);
@@ -61,7 +65,7 @@ export class TenantClients {
 
   /** Implements `App.tenant`. */
   of(name: string): TenantHandle {
-    if (this.#isClosed) throw appClosed();
+    if (this.#closing.signal.aborted) throw appClosed();
     const connection = this.#connections.get(name)?.deref() ?? this.#connect(name);
     const opened = this.#opened.get(connection) ?? this.open(undefined, connection);
     const { client, requests } = opened;
@@ -75,7 +79,7 @@ export class TenantClients {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#closing.abort();
     const others = Array.from(this.#connections.values(), (each) => each.deref() ?? []).flat();
     await Promise.all(
       [this.#connection, ...others].map((each) => this.#opened.get(each)?.runs.close()),

@@ -1,5 +1,6 @@
 /** Calls a method of an actor. All attempts carry one idempotency key, so the actor runs it once. */
 import type { ActorCallOptions } from '../../entry/actor.ts';
+import { actorRequestBody, unpackValue } from './actor-values.ts';
 import { CallDeadline } from './call-deadline.ts';
 import {
   type ActorAddress,
@@ -8,18 +9,12 @@ import {
   requestError,
   wasNotSent,
 } from './connection.ts';
-import {
-  invalidArgument,
-  isNodeFailure,
-  refuseUnknown,
-  requestBody,
-  SkeinHttpError,
-} from './http-error.ts';
-import { keyHeader, traceHeaders } from './request-parts.ts';
+import { invalidArgument, isNodeFailure, refuseUnknown, SkeinHttpError } from './http-error.ts';
+import { keyHeader, randomId, traceHeaders } from './request-parts.ts';
 import type { Permit } from './request-queue.ts';
 import { abortAfter, awaitCredential } from './waiting.ts';
 
-const DEFAULT_TIMEOUT_MS = 10_000;
+export const DEFAULT_TIMEOUT_MS = 10_000;
 const TIMEOUT_MAX_MS = 600_000;
 /** A node that is silent for this long is left for the next. The limit doubles for a slow method. */
 const FIRST_ATTEMPT_MS = 4_000;
@@ -38,14 +33,7 @@ const UNAVAILABLE = 503;
 const GATEWAY_TIMEOUT = 504;
 
 /** An actor remembers a key with this prefix for only 15 minutes (cluster/virtual-actors/message-receipts.ts). */
-const GENERATED = 'skein-auto-';
-
-/** `crypto.randomUUID` is missing on pages that are not served over HTTPS. */
-const randomKey = (): string =>
-  GENERATED +
-  Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) =>
-    byte.toString(16).padStart(2, '0'),
-  ).join('');
+export const GENERATED_KEY = 'skein-auto-';
 
 interface ActorCall {
   readonly actor: ActorAddress;
@@ -60,24 +48,29 @@ interface ActorCall {
   readonly hasOwnTimeout: boolean;
 }
 
+export const CALL_OPTIONS = ['idempotencyKey', 'timeoutMs', 'context', 'identity'];
+
+/** Throws ARGUMENT_INVALID. */
+export function readTimeout({ timeoutMs }: ActorCallOptions): number | undefined {
+  if (timeoutMs === undefined) return undefined;
+  if (Number.isInteger(timeoutMs) && timeoutMs >= 1 && timeoutMs <= TIMEOUT_MAX_MS)
+    return timeoutMs;
+  throw invalidArgument('timeoutMs', `${timeoutMs}`, `an integer from 1 to ${TIMEOUT_MAX_MS}`);
+}
+
 export async function callActor(
   connection: Connection,
   actor: ActorAddress,
   message: { readonly type: string; readonly payload: unknown },
   options: ActorCallOptions = {},
 ): Promise<unknown> {
-  refuseUnknown('a call', options, ['idempotencyKey', 'timeoutMs', 'context']);
-  const { idempotencyKey, context, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > TIMEOUT_MAX_MS)
-    throw invalidArgument('timeoutMs', `${timeoutMs}`, `an integer from 1 to ${TIMEOUT_MAX_MS}`);
+  refuseUnknown('a call', options, CALL_OPTIONS);
+  const { idempotencyKey, context, identity } = options;
+  const timeoutMs = readTimeout(options) ?? DEFAULT_TIMEOUT_MS;
   const call: ActorCall = {
     actor,
     type: message.type,
-    // A Date would arrive as a string, although the method's parameter has the type Date.
-    json: requestBody(
-      { key: actor.key, ...message, ...(context !== undefined && { context }) },
-      { isExact: true },
-    ),
+    json: actorRequestBody({ key: actor.key, ...message, context, identity }),
     idempotencyKey,
     trace: traceHeaders(),
     timeoutMs,
@@ -110,7 +103,7 @@ const isReportedTimeout = (error: unknown): boolean =>
 
 /** The call keeps its permit between attempts, so that an outage does not start the deadlines of a whole burst. */
 async function sendCall(connection: Connection, call: ActorCall, permit: Permit): Promise<unknown> {
-  const { actor, timeoutMs, hasOwnTimeout, idempotencyKey = randomKey() } = call;
+  const { actor, timeoutMs, hasOwnTimeout, idempotencyKey = GENERATED_KEY + randomId() } = call;
   const path = `/v1/actors/${encodeURIComponent(actor.kind)}`;
   const headers = { ...call.trace, ...keyHeader(idempotencyKey) };
   const deadline = new CallDeadline({
@@ -151,7 +144,7 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
         const waitMs = mayReport ? limitMs + REPORT_MS : limitMs;
         const { reply } = (await abortAfter(waitMs, attempt, answer)) as { reply: unknown };
         answered(permit, sentMs);
-        return reply;
+        return unpackValue(reply);
       } catch (thrown) {
         const error = thrown instanceof SkeinHttpError ? thrown : undefined;
         // Only a node that had the time to report a timeout is known to be silent.
@@ -194,8 +187,8 @@ function answered(permit: Permit, sentMs: number): void {
 }
 
 /** `keyInDoubt` is the idempotency key of a call that may have been processed. */
-function noReply(
-  call: ActorCall,
+export function noReply(
+  call: Pick<ActorCall, 'actor' | 'type' | 'timeoutMs'>,
   cause: Error,
   keyInDoubt?: string,
   correlationId = cause instanceof SkeinHttpError ? cause.correlationId : undefined,
@@ -224,4 +217,4 @@ function noReply(
 
 const retryAdvice = (idempotencyKey: string): string =>
   `it may have processed the call, so retry only with the idempotency key ${idempotencyKey}` +
-  (idempotencyKey.startsWith(GENERATED) ? ', within 15 minutes of the call' : '');
+  (idempotencyKey.startsWith(GENERATED_KEY) ? ', within 15 minutes of the call' : '');

@@ -123,6 +123,16 @@ export class Connection {
     return new Connection({ ...this.#options, tenant }, this);
   }
 
+  /** Returns a connection that uses tokens instead of this one's API key. Both fail over together. */
+  withTokens(token: () => Promise<string>): Connection {
+    const { key: _, tenant: __, ...options } = this.#options;
+    return new Connection({ ...options, token }, this);
+  }
+
+  get hasApiKey(): boolean {
+    return this.#options.key !== undefined;
+  }
+
   /** The tenant for which an admin key acts. */
   get tenant(): string | undefined {
     return this.#options.tenant;

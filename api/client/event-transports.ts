@@ -69,13 +69,14 @@ async function* fromEventStream(connection: Connection, request: StreamRequest):
   }
 }
 
-async function* fromWebSocket({ url, path, credential, signal }: StreamRequest): Messages {
+export function openWebSocket(url: string, path: string, credential: string): WebSocket {
   // A subprotocol cannot hold other characters. The server explains why it refuses the rest.
   const offers = /^[\w.-]+$/.test(credential) ? [credential] : [];
-  const socket = new WebSocket(`${url.replace(/^http/, 'ws')}${path}`, [
-    WEBSOCKET_PROTOCOL,
-    ...offers,
-  ]);
+  return new WebSocket(`${url.replace(/^http/, 'ws')}${path}`, [WEBSOCKET_PROTOCOL, ...offers]);
+}
+
+async function* fromWebSocket({ url, path, credential, signal }: StreamRequest): Messages {
+  const socket = openWebSocket(url, path, credential);
   const texts: string[] = [];
   let backlog = 0;
   let isClosed = false;

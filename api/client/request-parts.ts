@@ -46,3 +46,9 @@ export function traceHeaders(): Record<string, string> {
     ...(trace.tracestate && { [TRACESTATE_HEADER]: trace.tracestate }),
   };
 }
+
+/** Returns 32 random hexadecimal digits. `crypto.randomUUID` is missing on pages that are not served over HTTPS. */
+export const randomId = (): string =>
+  Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) =>
+    byte.toString(16).padStart(2, '0'),
+  ).join('');

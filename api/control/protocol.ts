@@ -41,6 +41,9 @@ export const REPLICA_STREAM_PATH = '/v1/replica-stream';
 /** Checks the policy for a client of the HTTP API, and then sends its message to an actor. */
 export const ACTOR_CALLS_PATH = '/v1/actor-calls';
 
+/** Takes a gateway's report of the connections that it holds. */
+export const CONNECTIONS_PATH = '/v1/actor-connections';
+
 /** Checks the policy for a client of the HTTP API, starts its run, and reports on it. */
 export const RUN_STARTS_PATH = '/v1/run-starts';
 

@@ -1,17 +1,20 @@
 /** Operations of the HTTP API that create actor tokens and subscribe to an actor's events. */
 import Type, { type Static } from 'typebox';
+import { checkIdentity } from '../../actors/index.ts';
 import {
   closed,
   type Failure,
   failure,
+  type Json,
   LIMITS,
   type Result,
   success,
 } from '../../contracts/index.ts';
 import { checkScope } from './actor-tokens.ts';
-import type { TokenScope } from './api-keys.ts';
+import { type Caller, hasRole, type TokenScope } from './api-keys.ts';
+import type { ConnectionTarget } from './connections/serve-connection.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
-import type { SubscriptionTarget } from './subscriptions.ts';
+import type { SubscriptionTarget } from './subscription-delivery.ts';
 
 const DEFAULT_LIFETIME_MS = 15 * 60_000;
 /** A token cannot be revoked, so its lifetime is short. */
@@ -42,7 +45,16 @@ const TokenRequest = Type.Object(
       }),
     ),
     events: Type.Optional(
-      Type.Boolean({ description: 'Whether the token may subscribe. Default true.' }),
+      Type.Boolean({ description: 'Whether the token may subscribe and connect. Default true.' }),
+    ),
+    identity: Type.Optional(
+      Type.Unsafe<Json>(
+        Type.Unknown({
+          description:
+            'Who holds the token, as JSON of up to 4 KiB. The actor reads it as `ctx.identity`.',
+          examples: [{ name: 'Ada' }],
+        }),
+      ),
     ),
     expiresInMs: TokenLifetime,
   },
@@ -57,6 +69,22 @@ const Subscription = Type.Object(
         minimum: 0,
         maximum: Number.MAX_SAFE_INTEGER,
         description: 'The sequence of the last known event. Default: only new events are sent.',
+      }),
+    ),
+    connection: Type.Optional(
+      Type.String({
+        pattern: '^[A-Za-z0-9_-]{16,64}$',
+        examples: ['8f14e45fceea167a5a36dedd4bea2543'],
+        description:
+          'Makes a WebSocket a connection, which the actor learns of. It is a random secret of the client, which resumes the connection by sending it again.',
+      }),
+    ),
+    since: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: Number.MAX_SAFE_INTEGER - 1,
+        description:
+          'For a connection that is resumed: the position of the last known transient event.',
       }),
     ),
     token: Type.Optional(
@@ -96,11 +124,26 @@ export const SUBSCRIBE_TO_ACTOR: Operation = operation('subscribeToActor', {
   answer: null,
   eventSchema: 'SubscriptionMessage',
   takesToken: true,
-  handle: async ({ caller, name: kind, query: { key, after } }) =>
+  handle: async ({ caller, name: kind, query }) =>
     checkKind(kind) ??
-    checkScope(caller, { kind, key }) ??
-    success<SubscriptionTarget>({ kind, key, after }),
+    checkScope(caller, { kind, key: query.key }) ??
+    targetOf(caller, kind, query),
 });
+
+function targetOf(
+  caller: Caller,
+  kind: string,
+  { key, after, connection, since }: Static<typeof Subscription>,
+): Result<SubscriptionTarget | ConnectionTarget> {
+  // A connection runs the actor's handlers, which a reader must not.
+  if (connection !== undefined)
+    return hasRole(caller.role, 'runner')
+      ? success({ kind, key, after, connection, since })
+      : failure('ROLE_MISSING', { role: 'runner', has: caller.role });
+  if (since === undefined) return success({ kind, key, after });
+  const problem = { found: String(since), expected: 'none without `connection`' };
+  return failure('ARGUMENT_INVALID', { argument: 'query/since', ...problem });
+}
 
 export const ACTOR_ACCESS_OPERATIONS: readonly Operation[] = [
   operation('createActorToken', {
@@ -109,16 +152,18 @@ export const ACTOR_ACCESS_OPERATIONS: readonly Operation[] = [
     role: 'reader',
     status: 201,
     summary:
-      'Creates a short-lived token for one actor. A token that may call methods needs the `runner` role.',
+      'Creates a short-lived token for one actor. A token that may call methods or has an identity needs the `runner` role.',
     body: TokenRequest,
     answer: CreatedToken,
     handle: async ({ caller, name: kind, body, tokens, permit }) => {
-      const { key, methods, events = true, expiresInMs } = body;
-      if (caller.role === 'reader' && methods?.length !== 0)
+      const { key, methods, events = true, identity, expiresInMs } = body;
+      if (caller.role === 'reader' && (methods?.length !== 0 || identity !== undefined))
         return failure('ROLE_MISSING', { role: 'runner', has: caller.role });
-      const permitted = checkKind(kind) ?? (await permit(`${kind}/${key}`));
+      const invalid =
+        checkKind(kind) ?? (identity === undefined ? undefined : checkIdentity(identity));
+      const permitted = invalid ?? (await permit(`${kind}/${key}`));
       if (!permitted.ok) return permitted;
-      return issueToken({ caller, tokens }, { kind, key, methods, events }, expiresInMs);
+      return issueToken({ caller, tokens }, { kind, key, methods, events, identity }, expiresInMs);
     },
   }),
   SUBSCRIBE_TO_ACTOR,

@@ -12,6 +12,7 @@ import type { ActorViewer } from '../../runtime/index.ts';
 import type { Caller } from './api-keys.ts';
 import { hasRole } from './api-keys.ts';
 import { type Operation, operation } from './operation.ts';
+import { FILTER_PARAMETERS } from './run-filter.ts';
 
 const text = Type.String();
 const count = Type.Integer({ minimum: 0 });
@@ -58,11 +59,19 @@ const listing = {
   key: text,
   node: Type.String({ description: 'The node that owns its partition.' }),
   isActive: Type.Boolean(),
+  summary: Type.Optional(
+    Type.Record(text, text, {
+      description: 'The labels that its code has derived from its state.',
+    }),
+  ),
 };
 const ActorPageSchema = Type.Object(
   {
     actors: Type.Array(Type.Object(listing, closed)),
-    next: orNull(text, 'The `after` of the next page, or null on the last page.'),
+    next: orNull(
+      text,
+      'The `after` of the next page, or null on the last page. With `labels`, an earlier page can be short or empty.',
+    ),
   },
   closed,
 );
@@ -134,8 +143,15 @@ const ActorDetailSchema = Type.Object(
       ),
       { description: 'The first 1,000 durable messages that failed and are being retried.' },
     ),
+    connections: Type.Optional(
+      Type.Array(Type.Object({ id: text, identity: Type.Unknown(), connectedAt: time }, closed), {
+        description: 'The first 1,000 connections of clients, if it has any.',
+      }),
+    ),
     isTruncated: Type.Optional(
-      Type.Boolean({ description: 'There are more reminders or failed messages than are listed.' }),
+      Type.Boolean({
+        description: 'There are more reminders, failed messages or connections than are listed.',
+      }),
     ),
     storageBytes: count,
     lastEvent: Type.Integer({ minimum: 0, description: 'The sequence of its latest event, or 0.' }),
@@ -163,6 +179,7 @@ const detailOf = (actor: ActorInspection): ActorDetailView => ({
   key: actor.key,
   node: actor.node,
   isActive: actor.isActive,
+  ...(actor.summary && { summary: actor.summary }),
   state: actor.state ?? null,
   stateVersion: actor.stateVersion ?? null,
   ...(actor.paused && {
@@ -189,6 +206,13 @@ const detailOf = (actor: ActorInspection): ActorDetailView => ({
       reason,
     }),
   ),
+  ...(actor.connections && {
+    connections: actor.connections.map(({ id, identity = null, connectedAtMs }) => ({
+      id,
+      identity,
+      connectedAt: new Date(connectedAtMs).toISOString(),
+    })),
+  }),
   ...(actor.isTruncated && { isTruncated: true }),
   storageBytes: actor.storageBytes,
   lastEvent: actor.lastEvent,
@@ -228,6 +252,13 @@ export const ACTOR_INSPECTION_OPERATIONS: readonly Operation[] = [
       {
         prefix: Type.Optional(keyText('Only keys that start with this.')),
         after: Type.Optional(keyText('Only keys after this one.')),
+        labels: Type.Optional(
+          Type.Array(FILTER_PARAMETERS.labels.items, {
+            maxItems: 8,
+            description:
+              "The labels that an actor's summary must have. Repeat the parameter for each.",
+          }),
+        ),
         limit: Type.Optional(
           Type.Integer({ minimum: 1, maximum: LIMITS.actorsPerPage, description: 'Default 100.' }),
         ),

@@ -8,6 +8,7 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   failure,
+  type Json,
   type Ports,
   type Result,
   reasonOf,
@@ -61,6 +62,8 @@ export interface TokenScope {
   readonly methods?: readonly string[] | undefined;
   /** Whether it may subscribe. */
   readonly events: boolean;
+  /** Who holds it, as its creator has stated. */
+  readonly identity?: Json | undefined;
   readonly expiresAtMs: number;
 }
 

@@ -2,7 +2,14 @@
 
 import Type, { type Static } from 'typebox';
 import type { ActorMessage } from '../../actors/index.ts';
-import { closed, LIMITS, mayBeProcessed, type Result, success } from '../../contracts/index.ts';
+import {
+  closed,
+  failure,
+  LIMITS,
+  mayBeProcessed,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { CallerContextSchema } from '../../contracts/schemas.ts';
 import type { ActiveActors, ActorTypes } from '../../runtime/index.ts';
 import { viewerOf } from './actor-inspection.ts';
@@ -29,6 +36,12 @@ export const MessageSchema = Type.Object(
     payload: Type.Optional(Type.Unknown({ description: 'Any JSON.' })),
     timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: 600_000 })),
     context: Type.Optional(CallerContextSchema),
+    identity: Type.Optional(
+      Type.Unknown({
+        description: 'Becomes `ctx.identity`. It needs an API key, because a token has its own.',
+        examples: [{ name: 'Ada' }],
+      }),
+    ),
   },
   closed,
 );
@@ -48,25 +61,67 @@ export async function visibleActiveActors(
   return success({ ...found.value, actors });
 }
 
-/** Sends a message to an actor of the caller's tenant, within the caller's scope and quotas. */
+/**
+ * Sends a message to an actor of the caller's tenant, within the caller's scope and quotas. Only the gateway itself puts
+ * the fields of a connection into the body.
+ */
 export async function askActor(
-  request: ApiRequest<unknown, Static<typeof MessageSchema>>,
+  request: ApiRequest<
+    unknown,
+    Static<typeof MessageSchema> & Pick<ActorMessage, 'opening' | 'connectionId'>
+  >,
 ): Promise<Result<{ readonly reply: unknown }>> {
   const { node, caller, quotas, name: skill, body, idempotencyKey, callerTrace } = request;
   const { tenant } = caller;
-  const { key, type, payload, timeoutMs } = body;
+  const {
+    key,
+    type,
+    payload,
+    timeoutMs,
+    opening,
+    connectionId,
+    identity = caller.scope?.identity,
+  } = body;
+  if (caller.scope && body.identity !== undefined) {
+    const expected = 'none with a token, whose identity is set by the server that creates it';
+    return failure('ARGUMENT_INVALID', { argument: 'identity', found: 'an identity', expected });
+  }
   const context = contextOf(caller, body.context);
   if (!context.ok) return context;
   const refused =
-    checkScope(caller, { kind: skill, key, method: type }) ??
+    checkScope(caller, { kind: skill, key, ...(!opening && { method: type }) }) ??
     (await quotas.checkRate(tenant, node));
   if (refused) return refused;
   const message = { skill, tenant, key, type, payload, timeoutMs, idempotencyKey, callerTrace };
-  const reply = await request.askPermitted({ ...message, ...context.value } as ActorMessage);
-  if (!reply.ok && mayBeProcessed(reply.error))
+  // A node of an earlier release refuses a message that has one of these fields.
+  const additions = {
+    ...context.value,
+    ...(identity !== undefined && { identity }),
+    ...(opening && { opening }),
+    ...(connectionId !== undefined && { connectionId }),
+  };
+  const reply = await request.askPermitted({ ...message, ...additions } as ActorMessage);
+  // An opening is safe to repeat, because it resumes the connection that an earlier one has opened.
+  if (!reply.ok && mayBeProcessed(reply.error) && !opening)
     return mayHaveActed({ idempotencyKey }, reply.error);
   return reply.ok ? success({ reply: reply.value ?? null }) : reply;
 }
+
+export const ASK_ACTOR: Operation = operation('askActor', {
+  method: 'POST',
+  path: '/v1/actors/{id}',
+  role: 'runner',
+  status: 200,
+  body: MessageSchema,
+  maxBodyBytes: ACTOR_CALL_BYTES,
+  bodyAdvice: 'a smaller payload: send large data in several calls, and keep it in `ctx.storage`',
+  takesIdempotencyKey: true,
+  takesToken: true,
+  isCorrelated: true,
+  summary: 'Sends a message to a skill actor on any node and returns its reply.',
+  answer: Type.Object({ reply: Type.Unknown() }, closed),
+  handle: askActor,
+});
 
 export const DURABLE_ACTOR_OPERATIONS: readonly Operation[] = [
   operation('listActors', {
@@ -98,19 +153,5 @@ export const DURABLE_ACTOR_OPERATIONS: readonly Operation[] = [
       });
     },
   }),
-  operation('askActor', {
-    method: 'POST',
-    path: '/v1/actors/{id}',
-    role: 'runner',
-    status: 200,
-    body: MessageSchema,
-    maxBodyBytes: ACTOR_CALL_BYTES,
-    bodyAdvice: 'a smaller payload: send large data in several calls, and keep it in `ctx.storage`',
-    takesIdempotencyKey: true,
-    takesToken: true,
-    isCorrelated: true,
-    summary: 'Sends a message to a skill actor on any node and returns its reply.',
-    answer: Type.Object({ reply: Type.Unknown() }, closed),
-    handle: askActor,
-  }),
+  ASK_ACTOR,
 ];

@@ -6,16 +6,18 @@
  */
 
 import {
-  type ActorEventPage,
   failure,
+  type PolledPage,
   type Result,
   sleep,
   success,
   type Timers,
+  type TransientEvent,
   within,
 } from '../../contracts/index.ts';
 import type { StreamPage, StreamPoll } from '../../runs/index.ts';
 import type { EventPoll } from '../../runtime/index.ts';
+import type { TransientFrame } from '../client/connections/protocol.ts';
 import type { ControlClient } from '../control/client.ts';
 import { RUN_STREAM_PATH } from '../control/protocol.ts';
 
@@ -28,11 +30,21 @@ const RETRY_DELAYS_MS = [100, 400, 1_000];
 export interface SerialisedPage extends Partial<Pick<StreamPage, 'run' | 'end'>> {
   readonly events: readonly { readonly sequence: number; readonly json: string }[];
   readonly last: number;
+  /** For a connection: the transient events, and the position from which they continue. */
+  readonly transient: readonly (TransientEvent & { readonly json: string })[];
+  readonly since: number | undefined;
 }
 
 export type Poll = EventPoll | StreamPoll;
 
 type Reader = (page: Result<SerialisedPage>) => void;
+
+/** A client does not learn who else gets an event. */
+function frameOf(event: TransientEvent): string {
+  if ('closeReason' in event) return '';
+  const { position, type, payload, atMs } = event;
+  return JSON.stringify({ position, type, payload, atMs } satisfies TransientFrame);
+}
 
 export class EventPolls {
   readonly #node: Pick<ControlClient, 'postFrequent'>;
@@ -49,7 +61,9 @@ export class EventPolls {
   next(poll: Poll, signal: AbortSignal): Promise<Result<SerialisedPage> | undefined> {
     if (signal.aborted) return Promise.resolve(undefined);
     const source =
-      'run' in poll ? `run ${poll.run} ${poll.tenant}` : `actor ${poll.kind} ${poll.key}`;
+      'run' in poll
+        ? `run ${poll.run} ${poll.tenant}`
+        : `actor ${poll.since} ${poll.kind} ${poll.key}`;
     const name = `${poll.after} ${poll.waitMs} ${source}`;
     // The latest sequence in a shared answer could predate this subscriber, which is harmless: it
     // then gets a few earlier events, and misses none.
@@ -90,16 +104,20 @@ export class EventPolls {
 
   async #fetch(poll: Poll): Promise<Result<SerialisedPage>> {
     const path = 'run' in poll ? RUN_STREAM_PATH : '/v1/actor-events';
-    const answer = this.#node.postFrequent<ActorEventPage | StreamPage>(path, poll);
+    const answer = this.#node.postFrequent<PolledPage & Partial<StreamPage>>(path, poll);
     const limitMs = poll.waitMs + ANSWER_GRACE_MS;
     const page = await within(this.#timers, limitMs, answer).catch(() => 'late' as const);
     if (page === 'late') return failure('NODE_AWAY', { reason: 'the node did not answer' });
     if (!page.ok) return page;
-    const { last, run, end }: Omit<SerialisedPage, 'events'> = page.value;
+    const { last, run, end, since } = page.value;
     const events = page.value.events.map((event) => ({
       sequence: event.sequence,
       json: JSON.stringify(event),
     }));
-    return success({ events, last, run, end });
+    const transient = (page.value.transient ?? []).map((event) => ({
+      ...event,
+      json: frameOf(event),
+    }));
+    return success({ events, last, run, end, transient, since });
   }
 }

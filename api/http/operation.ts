@@ -2,6 +2,7 @@
 import type { Static, TObject, TSchema } from 'typebox';
 import type { ActorMessage } from '../../actors/index.ts';
 import type { CorrelationId, Failure, Json, Result, TraceHeaders } from '../../contracts/index.ts';
+import { CALL_FRAME_BYTES } from '../client/connections/protocol.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { ActorTokens } from './actor-tokens.ts';
 import type { Caller, Role } from './api-keys.ts';
@@ -11,7 +12,7 @@ import type { Quotas } from './quotas.ts';
 /** The body limit of a request that carries a run's input. */
 export const INPUT_BYTES = 16 * 1024 * 1024;
 /** The body limit of a call of an actor: the largest value that it can store, and room for its escapes. */
-export const ACTOR_CALL_BYTES = 4 * 1024 * 1024;
+export const ACTOR_CALL_BYTES = CALL_FRAME_BYTES;
 
 /** Checks a read against the policy and records it in the audit log. Both methods fail with POLICY_DENIED. */
 interface ReadChecks {

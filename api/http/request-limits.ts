@@ -8,6 +8,19 @@ export interface OpenResponse {
   once(event: 'close', listener: () => void): unknown;
 }
 
+/** Stands for the response of a request that has none of its own, such as a call on a connection. */
+export class Exchange implements OpenResponse {
+  readonly #listeners: (() => void)[] = [];
+
+  once(_event: 'close', listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  close(): void {
+    for (const listener of this.#listeners.splice(0)) listener();
+  }
+}
+
 /** Open requests per tenant, including event streams and long polls. */
 const REQUESTS_MAX = 1_000;
 /** The total size of the bodies of all open requests. */

@@ -77,6 +77,11 @@ export class RequestTracing {
     return id;
   }
 
+  /** Returns the correlation ID for a request that has neither a response of its own nor a caller's trace. */
+  newCorrelationId(): CorrelationId {
+    return this.#newId(undefined);
+  }
+
   /** Records a request that is part of a caller's trace, or whose correlation ID would otherwise find nothing. */
   served({
     correlationId: given,

@@ -35,6 +35,8 @@ import {
 } from './auth.ts';
 import { CALLBACK_ROUTES, CallbackRoutes, isCallbackRequest } from './callbacks.ts';
 import { CLIENT_MODULE_PATH, sendClientModule } from './client-module.ts';
+import { askerOf } from './connections/connection-requests.ts';
+import type { ConnectionTarget } from './connections/serve-connection.ts';
 import { allowAnyOrigin, sendPreflight } from './cors.ts';
 import type {
   HttpContext,
@@ -45,7 +47,13 @@ import type {
 } from './extension.ts';
 import type { GatewayTenants } from './gateway-tenants.ts';
 import { healthOf } from './health.ts';
-import { type ApiRequest, EventData, type Operation, type Session } from './operation.ts';
+import {
+  ACTOR_CALL_BYTES,
+  type ApiRequest,
+  EventData,
+  type Operation,
+  type Session,
+} from './operation.ts';
 import { operationsWith } from './operations.ts';
 import type { ReadAudit } from './read-audit.ts';
 import { RequestLimits } from './request-limits.ts';
@@ -63,9 +71,10 @@ import { EventStreams } from './run-events-sse.ts';
 import { READ_RUN_STREAM } from './run-streams.ts';
 import type { ServeSocketRequest } from './socket-request.ts';
 import { socketRouter } from './socket-router.ts';
+import type { SubscriptionTarget } from './subscription-delivery.ts';
 import { serveEventStream } from './subscription-sse.ts';
 import type { Subscribe } from './subscription-websocket.ts';
-import type { Subscriptions, SubscriptionTarget } from './subscriptions.ts';
+import type { Subscriptions } from './subscriptions.ts';
 import {
   acceptAny,
   lastEventIdOf,
@@ -446,7 +455,7 @@ export function createRouter(options: RouterOptions): Router {
   const socketRoutes = new RouteTable(
     SUBSCRIPTIONS.routes.map((route) => ({ ...route, validate: validatorFor(route) })),
   );
-  const onWebSocket: Subscribe = async (request, subscriber) => {
+  const onWebSocket: Subscribe = async (request, subscriber, calls) => {
     const { headers } = request;
     const foreign = checkHostAndOrigin(
       hasActorToken(request) ? { host: headers.host } : headers,
@@ -471,7 +480,21 @@ export function createRouter(options: RouterOptions): Router {
     if (!allowed.ok) return allowed;
     const target = allowed.value as SubscriptionTarget;
     const reauthenticate = reauthenticator(request, caller);
-    return subscriptions.serve({ caller, target, subscriber, reauthenticate });
+    const connection =
+      calls && 'connection' in target
+        ? {
+            target: target as ConnectionTarget,
+            socket: calls.within((exchange) =>
+              limits.bodyLimit(caller, exchange, ACTOR_CALL_BYTES),
+            ),
+            ask: askerOf(
+              { perform, limits, tracing, clock: ports.clock },
+              session,
+              target as ConnectionTarget,
+            ),
+          }
+        : undefined;
+    return subscriptions.serve({ caller, target, subscriber, reauthenticate, connection });
   };
   const routes = [
     ...open.routes,

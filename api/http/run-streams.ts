@@ -7,7 +7,7 @@ import { RUN_STREAM_PATH } from '../control/protocol.ts';
 import { CreatedToken, issueToken, TokenLifetime } from './actor-access.ts';
 import { outOfScope } from './actor-tokens.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
-import type { SubscriptionTarget } from './subscriptions.ts';
+import type { SubscriptionTarget } from './subscription-delivery.ts';
 import { runIdFor, tenantRun } from './tenant-runs.ts';
 
 const Subscription = Type.Object(

@@ -146,7 +146,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   };
   const subscriptions = new Subscriptions({
     node,
-    ports,
+    ports: { clock: ports.clock, timers: ports.timers, random: realPorts.random },
     settings: options.subscriptions,
     onCount: countOf('subscriptions'),
   });

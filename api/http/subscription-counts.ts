@@ -1,6 +1,11 @@
 /** Counts and limits the subscriptions of a gateway, and reports them to a node for its metrics. */
-import { type Failure, failure, type Timers, tenantOverload } from '../../contracts/index.ts';
-import { realPorts } from '../../host/index.ts';
+import {
+  type Failure,
+  failure,
+  type Ports,
+  type Timers,
+  tenantOverload,
+} from '../../contracts/index.ts';
 import type { SubscriptionReport } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
 
@@ -10,10 +15,11 @@ const REPORT_DELAY_MS = 250;
 const REPORT_EVERY_MS = 10_000;
 
 export class SubscriptionCounts {
+  /** Names this gateway. No other has the same name, and none had it before. */
+  readonly gateway: string;
   readonly #node: Pick<ControlClient, 'post'>;
   readonly #timers: Timers;
   readonly #limit: number;
-  readonly #gateway = Buffer.from(realPorts.random.bytes(8)).toString('hex');
   readonly #byTenant = new Map<string, number>();
   #open = 0;
   #slow = 0;
@@ -22,7 +28,12 @@ export class SubscriptionCounts {
   #isClosed = false;
 
   /** One tenant may use half of `limit`. */
-  constructor(node: Pick<ControlClient, 'post'>, timers: Timers, limit: number) {
+  constructor(
+    node: Pick<ControlClient, 'post'>,
+    { timers, random }: Pick<Ports, 'timers' | 'random'>,
+    limit: number,
+  ) {
+    this.gateway = Buffer.from(random.bytes(8)).toString('hex');
     this.#node = node;
     this.#timers = timers;
     this.#limit = limit;
@@ -75,7 +86,7 @@ export class SubscriptionCounts {
 
   #report(): void {
     const report: SubscriptionReport = {
-      gateway: this.#gateway,
+      gateway: this.gateway,
       open: this.#open,
       slow: this.#slow,
       refused: this.#refused,

@@ -1,8 +1,9 @@
 /** Serves a subscription to an actor or a run as server-sent events. */
 import type { ServerResponse } from 'node:http';
-import type { Failure, Timers } from '../../contracts/index.ts';
+import { type Failure, failure, type Timers } from '../../contracts/index.ts';
 import { problemOf } from './responses.ts';
-import type { Subscriber, SubscriptionRequest, Subscriptions } from './subscriptions.ts';
+import type { Subscriber, SubscriptionRequest } from './subscription-delivery.ts';
+import type { Subscriptions } from './subscriptions.ts';
 import { lastEventIdOf } from './validation.ts';
 
 /** How long a subscriber has to read the error that ends its subscription. */
@@ -20,6 +21,10 @@ export async function serveEventStream(
   request: Omit<SubscriptionRequest, 'subscriber'> & { readonly signal: AbortSignal },
 ): Promise<Failure | undefined> {
   const { caller, reauthenticate, signal } = request;
+  if ('connection' in request.target) {
+    const problem = { found: 'a request without an upgrade', expected: 'a WebSocket' };
+    return failure('ARGUMENT_INVALID', { argument: 'connection', ...problem });
+  }
   // Status 204 tells an EventSource to stop reconnecting.
   if ('run' in request.target && response.req.headers['last-event-id'] === END_ID)
     return void response.writeHead(204).end();

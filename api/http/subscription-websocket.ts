@@ -6,21 +6,25 @@ import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { WebSocket, WebSocketServer } from 'ws';
 import { errorOf, type Failure, type Timers } from '../../contracts/index.ts';
+import { CALL_FRAME_BYTES } from '../client/connections/protocol.ts';
 import { WEBSOCKET_PROTOCOL } from '../client/protocol.ts';
+import { WebSocketCalls } from './connections/websocket-calls.ts';
 import { problemOf } from './responses.ts';
+import type { Subscriber } from './subscription-delivery.ts';
 import { CLOSE_GRACE_MS } from './subscription-sse.ts';
-import type { Subscriber } from './subscriptions.ts';
 
 /** A close code is this plus the HTTP status of the error. */
 const CLOSE_CODE_BASE = 4_000;
 const NORMAL_CLOSURE = 1_000;
-/** Subscribers have nothing to send. */
+/** A subscriber that has no connection has nothing to send. */
 const MESSAGE_BYTES = 1_024;
 
 /** Authorises and serves one subscription, and returns the failure that ends it. */
 export type Subscribe = (
   request: IncomingMessage,
   subscriber: Subscriber,
+  /** Set if the request asks for a connection. */
+  calls: WebSocketCalls | undefined,
 ) => Promise<Failure | undefined>;
 
 export class WebSocketSubscriptions {
@@ -28,7 +32,8 @@ export class WebSocketSubscriptions {
   readonly #timers: Timers;
   /** The HTTP server no longer manages an upgraded socket, but would wait for it to close. */
   readonly #sockets = new Set<Duplex>();
-  #server: Promise<WebSocketServer> | undefined;
+  /** The servers by the size of the messages that they accept. */
+  readonly #servers = new Map<number, Promise<WebSocketServer>>();
 
   constructor(subscribe: Subscribe, timers: Timers) {
     this.#subscribe = subscribe;
@@ -39,11 +44,15 @@ export class WebSocketSubscriptions {
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
     socket.on('error', () => socket.destroy());
-    this.#server ??= createServer();
-    this.#server
+    const isConnection = URL.parse(request.url ?? '', 'http://skein')?.searchParams.has(
+      'connection',
+    );
+    this.#servers
+      .getOrInsertComputed(isConnection ? CALL_FRAME_BYTES : MESSAGE_BYTES, createServer)
       .then((server) =>
         server.handleUpgrade(request, socket, head, (webSocket) => {
-          void this.#serve(request, socket, webSocket);
+          const calls = isConnection ? new WebSocketCalls(webSocket, socket) : undefined;
+          void this.#serve(request, socket, webSocket, calls);
         }),
       )
       .catch(() => socket.destroy());
@@ -53,7 +62,12 @@ export class WebSocketSubscriptions {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  async #serve(request: IncomingMessage, socket: Duplex, webSocket: WebSocket): Promise<void> {
+  async #serve(
+    request: IncomingMessage,
+    socket: Duplex,
+    webSocket: WebSocket,
+    calls: WebSocketCalls | undefined,
+  ): Promise<void> {
     const closed = new AbortController();
     webSocket.once('close', () => closed.abort(null));
     webSocket.on('error', () => webSocket.terminate());
@@ -71,7 +85,7 @@ export class WebSocketSubscriptions {
       drained: () => new Promise((resolve) => socket.once('drain', resolve)),
       destroy: () => webSocket.terminate(),
     };
-    const error = await this.#subscribe(request, subscriber).then(
+    const error = await this.#subscribe(request, subscriber, calls).then(
       (failed) => failed?.error,
       errorOf,
     );
@@ -85,13 +99,13 @@ export class WebSocketSubscriptions {
 }
 
 /** The library is loaded by the first WebSocket, because most gateways and commands have none. */
-async function createServer(): Promise<WebSocketServer> {
+async function createServer(maxPayload: number): Promise<WebSocketServer> {
   const { WebSocketServer } = await import('ws');
   return new WebSocketServer({
     noServer: true,
     clientTracking: false,
     autoPong: false,
-    maxPayload: MESSAGE_BYTES,
+    maxPayload,
     // The other offer is the credential, which must not be echoed.
     handleProtocols: (offers) => offers.has(WEBSOCKET_PROTOCOL) && WEBSOCKET_PROTOCOL,
   });

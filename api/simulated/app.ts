@@ -6,9 +6,12 @@ import { AppRuns } from '../app/runs.ts';
 import { newIdempotencyKey } from '../app/start-keys.ts';
 import { triggersApi } from '../app/triggers.ts';
 import type { TenantClient } from '../app/types.ts';
+import { CALL_OPTIONS } from '../client/actor-calls.ts';
 import { actorClientOf } from '../client/actor-client.ts';
-import { refuseUnknown, requestBody } from '../client/http-error.ts';
+import { actorRequestBody, unpackValue } from '../client/actor-values.ts';
+import { refuseUnknown } from '../client/http-error.ts';
 import { type Balancer, TIMEOUT_MS } from './balancer.ts';
+import { simulatedTransport } from './connections.ts';
 import { type SimulatedGateway, unavailable } from './gateway.ts';
 
 export type SimulatedApp = Pick<TenantClient, 'start' | 'run' | 'actor' | 'publish' | 'schedules'>;
@@ -40,13 +43,13 @@ export function simulatedApp(parts: SimulatedAppParts): SimulatedApp {
   const runs = new AppRuns(requests, publication, { read: noStreams, close: () => undefined });
   const { publish, schedules } = triggersApi(requests);
   const call = async (skill: string, sent: object, options: ActorCallOptions = {}) => {
-    refuseUnknown('a call', options, ['idempotencyKey', 'timeoutMs', 'context']);
-    const { idempotencyKey = crypto.randomUUID(), timeoutMs, context } = options;
-    const fields = JSON.parse(requestBody(sent, { isExact: true }));
+    refuseUnknown('a call', options, CALL_OPTIONS);
+    const { idempotencyKey = crypto.randomUUID(), timeoutMs, context, identity } = options;
+    const fields = JSON.parse(actorRequestBody({ ...sent, identity }));
     const message = { skill, tenant, ...fields, idempotencyKey, timeoutMs, context };
     const patience = timeoutMs === undefined ? {} : { timeoutMs, attemptMs: timeoutMs + 500 };
     const reply = balancer.send((node) => node.askExposed(message), patience);
-    return (await reply.finally(onAnswer)) ?? null;
+    return unpackValue(await reply.finally(onAnswer)) ?? null;
   };
   return {
     start: (name, ...[input, options]) => runs.start(name, input, options) as never,
@@ -55,6 +58,14 @@ export function simulatedApp(parts: SimulatedAppParts): SimulatedApp {
       actorClientOf(kind, key, {
         call: (message, options) => call(kind, { key, ...message }, options),
         events: noStreams,
+        createToken: () => Promise.reject(unavailable('a token')),
+        transportFor: (given) => {
+          const { identity } = JSON.parse(actorRequestBody({ identity: given }));
+          return simulatedTransport(
+            { ...balancer.forConnections, onAnswer },
+            { tenant, kind, key, identity },
+          );
+        },
       }),
     publish,
     schedules,

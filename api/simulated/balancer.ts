@@ -7,6 +7,7 @@ import type { SkeinNode } from '../../runtime/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
 import { SkeinHttpError } from '../client/http-error.ts';
 import { problemOf } from '../http/responses.ts';
+import type { SimulatedConnectionParts } from './connections.ts';
 
 export interface Patience {
   /** How long the request is repeated. Default: as in `connect`. */
@@ -35,6 +36,11 @@ export class Balancer {
     this.#fleet = fleet;
     this.#time = time;
     this.#random = random;
+  }
+
+  /** Returns what the connections of a scenario need. */
+  get forConnections(): Omit<SimulatedConnectionParts, 'onAnswer'> {
+    return { time: this.#time, random: this.#random, nextNode: this.next };
   }
 
   /** Returns a random node, and prefers those that are up. */

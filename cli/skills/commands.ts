@@ -2,7 +2,14 @@
 
 import { LIMITS } from '../../contracts/limits.ts';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
-import { addSettings, oneValue, RULES, timeSpan, wholeNumber } from '../shared/flags.ts';
+import {
+  addSettings,
+  labelFilters,
+  oneValue,
+  RULES,
+  timeSpan,
+  wholeNumber,
+} from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import { addDeployments } from '../workflows/commands.ts';
 import type { AskOptions } from './actors.ts';
@@ -272,6 +279,11 @@ function addActors(program: CliCommand): void {
     .example('skein actors ls counter --prefix vis')
     .argument('[kind]', 'actor type (default: the active actors of all types)')
     .option('--prefix <text>', 'only keys that start with this')
+    .option(
+      '--label <key=value>',
+      'only actors whose summary has this label; repeat it to require several',
+      labelFilters,
+    )
     .option('--after <key>', 'only keys after this one')
     .option(
       '--limit <n>',

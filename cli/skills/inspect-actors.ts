@@ -4,6 +4,7 @@ import {
   printable,
   type RecentTurn,
   type Result,
+  skeinError,
   sleep,
   success,
   turnsAfter,
@@ -37,6 +38,7 @@ export interface InspectOptions extends ShowOptions {
 
 export interface ListOptions extends ShowOptions {
   readonly prefix?: string;
+  readonly label?: readonly string[];
   readonly after?: string;
   readonly limit?: number;
 }
@@ -78,6 +80,13 @@ async function activeActors(options: ListOptions): Promise<Result<ActiveActors>>
 
 export async function listActiveCommand(options: ListOptions): Promise<number> {
   const { data, json } = options;
+  if (options.label) {
+    const problem = {
+      found: 'no actor type',
+      expected: 'a type, as in `skein actors ls KIND --label …`',
+    };
+    return reportError(skeinError('ARGUMENT_INVALID', { argument: '--label', ...problem }), json);
+  }
   const found = await activeActors(options);
   if (!found.ok) return reportError(found.error, json);
   const { actors, isTruncated, unavailable } = found.value;
@@ -95,22 +104,36 @@ export async function listActiveCommand(options: ListOptions): Promise<number> {
   return 0;
 }
 
+const labelsIn = (summary: ActorInspection['summary'] = {}): readonly string[] =>
+  Object.entries(summary).map(([name, value]) => printable(`${name}=${value}`));
+
 export async function listStoredCommand(kind: string, options: ListOptions): Promise<number> {
-  const { json, prefix, after, limit } = options;
-  const page = await queryActors<ActorPage>('list', options, { kind, prefix, after, limit });
+  const { json, prefix, label: labels, after, limit } = options;
+  const page = await queryActors<ActorPage>('list', options, {
+    kind,
+    prefix,
+    labels,
+    after,
+    limit,
+  });
   if (!page.ok) return reportError(page.error, json);
   const { actors, next } = page.value;
   if (json) {
     printJson(page.value);
     return 0;
   }
-  if (actors.length === 0) printLine(`No stored actors of the type ${kind} match.`);
+  if (actors.length === 0 && next === null)
+    printLine(`No stored actors of the type ${kind} match.`);
   const nodes = await withNodeNames(
     actors.map(({ node }) => node),
     options.data,
   );
-  for (const [index, { key, isActive }] of actors.entries())
-    printLine(`${bold(key)}  ${isActive ? 'active' : dim('inactive')}  ${nodes[index]}`);
+  for (const [index, { key, isActive, summary }] of actors.entries())
+    printLine(
+      [bold(key), isActive ? 'active' : dim('inactive'), nodes[index], ...labelsIn(summary)].join(
+        '  ',
+      ),
+    );
   if (next !== null) printNote(`More actors follow. Continue with --after ${JSON.stringify(next)}`);
   return 0;
 }
@@ -195,6 +218,14 @@ function describe(kind: string, actor: ActorInspection): readonly string[] {
       stateVersion === undefined ? 'State' : `State (version ${stateVersion})`,
       state === undefined ? ['none stored'] : JSON.stringify(state, null, 2).split('\n'),
     ),
+    ...section('Summary', labelsIn(actor.summary)),
+    ...section(
+      'Connections',
+      (actor.connections ?? []).map(
+        ({ id, identity, connectedAtMs }) =>
+          `${id}  since ${timeOf(connectedAtMs)}${payloadOf(identity)}`,
+      ),
+    ),
     ...section(
       'Mailbox',
       (actor.mailbox ?? []).map((method) => printable(method)),
@@ -218,7 +249,7 @@ function describe(kind: string, actor: ActorInspection): readonly string[] {
       ]),
     ),
     ...(actor.isTruncated
-      ? ['Only the first 1,000 reminders and failed messages are listed.']
+      ? ['Only the first 1,000 reminders, failed messages and connections are listed.']
       : []),
     ...section('Recent turns', (actor.recentTurns ?? []).slice(-TURNS_SHOWN).map(turnLine)),
   ];

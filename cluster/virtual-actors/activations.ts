@@ -2,6 +2,7 @@
  * The active virtual actors of a node. An activation that has had no message lately is only a small
  * record with its serialised state, and the least recently used are passivated when memory runs short.
  */
+import type { TransientFeed } from './connections/transient-feed.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
 import type { TurnMeter } from './turn-meter.ts';
 
@@ -9,6 +10,7 @@ import type { TurnMeter } from './turn-meter.ts';
 export interface ActivationHome {
   readonly partition: ActorPartition;
   readonly meter: TurnMeter;
+  readonly transient: Pick<TransientFeed, 'add' | 'positionOf' | 'read'>;
   readonly deactivate: (activation: Activation, reason: string) => void;
   readonly closeMailbox: (activation: Activation) => void;
   readonly becameBusy: () => void;

@@ -7,6 +7,7 @@ import {
   type ActorTypeListing,
   type Failure,
   failure,
+  type PolledPage,
   type Result,
   resultOf,
   sleep,
@@ -17,6 +18,7 @@ import type { AskResult } from '../../kernel/index.ts';
 import { LIST_MAX, type Requests } from './partition-requests.ts';
 import type { Router } from './router.ts';
 import { compareTexts } from './storage/fields.ts';
+import { type ActorSearch, type FoundActors, mergeFound } from './summaries.ts';
 import { invalid } from './turn-data.ts';
 import { checkAddress, type VirtualAddress } from './virtual-address.ts';
 
@@ -137,36 +139,77 @@ async function list(
   return listed.sort((a, b) => compareTexts(a.key, b.key)).slice(0, limit);
 }
 
+/**
+ * Finds durable actors by their summaries. It reads a limited number of them, so it can stop without a match.
+ * @throws SkeinException with ARGUMENT_INVALID or VIRTUAL_UNREACHABLE.
+ */
+export async function searchActors(
+  { opened }: QueryParts,
+  kind: string,
+  search: ActorSearch,
+): Promise<FoundActors> {
+  const refused =
+    checkAddress(kind, search.prefix || '-') ?? checkAddress(kind, search.after || '-');
+  const router = valueIn(refused ?? (await opened()));
+  const results = Array.from({ length: router.placement.count }, (_, partition) =>
+    router.request({ kind, key: '', partition, timeoutMs: QUERY_MS }, '$search', search),
+  );
+  return mergeFound((await Promise.all(results)).map(replyIn), search.limit);
+}
+
 /** Each request names the last event that was received, so it can be repeated anywhere at any time. */
 async function* subscribe(
-  { opened, isClosed, timers }: QueryParts,
-  { kind, key }: VirtualAddress,
+  parts: QueryParts,
+  address: VirtualAddress,
   { after: start, signal }: Parameters<ActorQueries['subscribe']>[2],
 ): AsyncGenerator<ActorEvent, void, undefined> {
-  const router = valueIn(checkAddress(kind, key) ?? checkSequence(start) ?? (await opened()));
-  for (let after = start; !signal?.aborted;) {
+  valueIn(
+    checkAddress(address.kind, address.key) ?? checkSequence(start) ?? (await parts.opened()),
+  );
+  for (let after = start; !signal?.aborted;)
+    for (const event of (await awaitEvents(parts, address, { after }, signal))?.events ?? []) {
+      if (signal?.aborted) return;
+      after = event.sequence;
+      yield event;
+    }
+}
+
+/** Where a reader continues: after a durable event, and for a connection also after a transient one. */
+export interface EventPosition {
+  readonly after: number;
+  readonly since?: number | undefined;
+}
+
+/**
+ * Waits for the next page through a failover. It may be empty, and is undefined once `signal` has aborted.
+ * @throws SkeinException with EVENTS_EXPIRED or SYSTEM_STOPPING.
+ */
+export async function awaitEvents(
+  { opened, isClosed, timers }: QueryParts,
+  address: VirtualAddress,
+  position: EventPosition,
+  signal: AbortSignal | undefined,
+): Promise<PolledPage | undefined> {
+  const router = valueIn(await opened());
+  while (!signal?.aborted) {
     if (isClosed()) valueIn(await opened());
-    const result = await nextPage(router, { kind, key }, after, signal);
-    if (result?.kind === 'answered')
-      for (const event of result.value.events) {
-        if (signal?.aborted) return;
-        after = event.sequence;
-        yield event;
-      }
-    else if (result && FINAL_CODES.has(result.error.code)) replyIn(result);
+    const result = await nextPage(router, address, position, signal);
+    if (result?.kind === 'answered' || (result && FINAL_CODES.has(result.error.code)))
+      return replyIn(result);
     // After the node has closed, nothing keeps the process alive until a timer fires.
-    else if (result && !isClosed()) await sleep(timers, RETRY_MS);
+    if (result && !isClosed()) await sleep(timers, RETRY_MS);
   }
+  return undefined;
 }
 
 /** Returns undefined if `signal` aborts or the owner changes, since a dead owner never replies. */
 async function nextPage(
   router: Router,
   address: VirtualAddress,
-  after: number,
+  position: EventPosition,
   signal: AbortSignal | undefined,
-): Promise<AskResult<ActorEventPage> | undefined> {
-  const { promise, resolve } = Promise.withResolvers<AskResult<ActorEventPage> | undefined>();
+): Promise<AskResult<PolledPage> | undefined> {
+  const { promise, resolve } = Promise.withResolvers<AskResult<PolledPage> | undefined>();
   const interrupt = (): void => resolve(undefined);
   const owner = router.ownerOf(address);
   const stopListening = router.placement.onChange(() => {
@@ -174,7 +217,7 @@ async function nextPage(
   });
   signal?.addEventListener('abort', interrupt);
   const route = { ...address, timeoutMs: POLL_MS + QUERY_MS };
-  void router.request(route, '$events', { after, waitMs: POLL_MS }).then(resolve);
+  void router.request(route, '$events', { ...position, waitMs: POLL_MS }).then(resolve);
   const result = await promise;
   signal?.removeEventListener('abort', interrupt);
   stopListening();

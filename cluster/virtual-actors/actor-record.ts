@@ -86,9 +86,14 @@ export interface StateSnapshot {
   readonly state: Json;
 }
 
-/** A durable actor's record lists the fields of its state. That list takes nothing from the limit. */
+/** A durable actor's record lists the fields of its state, and has its summary. Neither takes anything from the limit. */
 const bookkeepingBytesIn = (state: object): number =>
-  '$fields' in state ? Buffer.byteLength(`,"$fields":${JSON.stringify(state.$fields)}`) : 0;
+  Object.entries(state)
+    .filter(([name]) => name === '$fields' || name === '$summary')
+    .reduce(
+      (sum, [name, value]) => sum + Buffer.byteLength(`,"${name}":${JSON.stringify(value)}`),
+      0,
+    );
 
 /**
  * Copies an actor's state for storage. Fails with VIRTUAL_STATE_INVALID if the state

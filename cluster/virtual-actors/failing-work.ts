@@ -21,6 +21,8 @@ export function* failingWorkIn(view: RowView, hasEnvelope: boolean): Generator<O
   for (const [field, text] of view.range(withPrefix(FIELD.failedMessage))) {
     const message: FailedMessage = JSON.parse(text);
     const { failures, reason, retryAtMs } = message;
+    // The message for `onDisconnect` is stored in this form before its first attempt.
+    if (failures === 0) continue;
     const { type, innerType = type } = failingMessage('', message, failures);
     const id = field.slice(FIELD.failedMessage.length);
     const method = hasEnvelope ? innerType : type;

@@ -12,6 +12,8 @@ import { inEmptyContext } from '../../host/index.ts';
 import { Activation } from './activations.ts';
 import { type StoredState, snapshotActorState, stateRow } from './actor-record.ts';
 import type { Backlog } from './backlog.ts';
+import { ConnectionLeases } from './connections/connection-leases.ts';
+import { TransientFeed } from './connections/transient-feed.ts';
 import { deliverMessage, type LocalMessage } from './deliver-message.ts';
 import { DueRows } from './due-rows.ts';
 import { feedRows } from './event-feed.ts';
@@ -55,6 +57,8 @@ export class HostedPartition {
   readonly due: DueRows;
   readonly failing: FailingRows;
   readonly meter: TurnMeter;
+  readonly leases: ConnectionLeases;
+  readonly transient: TransientFeed;
   readonly #type: SharedByPartitions;
   readonly #activations = new Map<string, Activation>();
   #busy = 0;
@@ -66,6 +70,8 @@ export class HostedPartition {
     this.#type = type;
     this.meter = new TurnMeter(partition, ports.clock);
     this.requests = new PartitionRequests(this, type);
+    this.leases = new ConnectionLeases(partition, ports);
+    this.transient = new TransientFeed(partition, ports, (key) => this.requests.wake(key));
     this.outbox = new Outbox({ partition, send, log, ports, hasTenants: type.hasTenants });
     const handle = (key: string, field: string): Promise<boolean> =>
       resultOf(() => this.#handleDue(key, field)).then((handled) => handled.ok && handled.value);
@@ -75,6 +81,7 @@ export class HostedPartition {
       this.failing.committed(rows);
       this.due.committed(rows);
       this.outbox.committed(rows);
+      this.leases.committed(rows);
       this.requests.committed(rows);
     };
     void resultOf(() => this.outbox.resume()).then((resumed) => {
@@ -202,7 +209,7 @@ export class HostedPartition {
     }
   }
 
-  /** Expired events and receipts are deleted without activating their actor. */
+  /** Only a reminder or a durable message activates its actor. */
   async #handleDue(key: string, field: string): Promise<boolean> {
     const { ports, definition } = this.#type;
     if (!this.isOpen) return false;
@@ -210,6 +217,10 @@ export class HostedPartition {
     const nowMs = Math.floor(ports.clock.wallMs());
     if (field === FIELD.feed)
       return (await this.partition.commit(feedRows(key, view, [], nowMs))).ok;
+    if (field.startsWith(FIELD.connection)) {
+      this.leases.found(key, view.get(field));
+      return true;
+    }
     if (isReceiptField(field)) {
       const rows = expiredReceiptRows(key, view, field, nowMs);
       // Waiting for each write would delete receipts more slowly than a busy actor adds them. A
@@ -255,6 +266,8 @@ export class HostedPartition {
     this.#drained.resolve();
     this.due.close();
     this.requests.close();
+    this.leases.close();
+    this.transient.close();
     for (const activation of this.#activations.values()) this.deactivate(activation, message);
   }
 }

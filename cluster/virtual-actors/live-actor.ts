@@ -28,6 +28,7 @@ import { treeOf } from '../../supervisor/index.ts';
 import type { Activation } from './activations.ts';
 import { snapshotActorState, stateRow } from './actor-record.ts';
 import { Backlog, type Ticket } from './backlog.ts';
+import { TurnConnections } from './connections/turn-connections.ts';
 import { feedRows, lastEventIn } from './event-feed.ts';
 import { type FailedAttempt, failureNotice } from './failure-notice.ts';
 import type { FencingToken } from './fencing-token.ts';
@@ -201,9 +202,10 @@ export class LiveActor implements LocalMailbox {
       ids,
     );
     const log = correlated(system.log, trace.context.correlationId, trace.callerTrace);
-    const { key } = this.activation;
+    const { key, home } = this.activation;
     const { address, view } = this.#causes;
     const data = new TurnData(key, address, view);
+    const connections = new TurnConnections(view, () => home.transient.positionOf(key));
     const turn = new Turn({
       key,
       address,
@@ -212,9 +214,10 @@ export class LiveActor implements LocalMailbox {
       log,
       trace,
       data,
+      connections,
       token: this.#token,
       isHeld: this.isHeld,
-      meter: this.activation.home.meter.add,
+      meter: home.meter.add,
       durable: this.#partition.durable(key),
       lastEvent: () => lastEventIn(view),
       queued: (max) => this.backlog.first(max),
@@ -236,15 +239,19 @@ export class LiveActor implements LocalMailbox {
         throw new TypeError(`the reply is not JSON data: found ${reply.mismatch.found}`);
       ({ value } = reply);
       turn.end();
-      committed = this.#commit(turn, data);
+      committed = this.#commit(turn, data, connections);
     } catch (thrown) {
       turn.end();
       error = this.#errorIn(thrown, cause.type);
       if (!(thrown instanceof SkeinException || thrown instanceof TurnTimeout))
         turn.context.describe?.({ thrown });
       committed = this.#abort({ cause, error, trace, facts: turn.facts });
-      if (thrown instanceof TurnTimeout)
-        this.activation.home.deactivate(this.activation, 'a turn timed out');
+      if (thrown instanceof TurnTimeout) home.deactivate(this.activation, 'a turn timed out');
+    }
+    const { messages } = connections;
+    if (!error && messages.length > 0) {
+      const after = lastEventIn(view);
+      turn.tells.push(() => home.transient.add(key, messages, after));
     }
     this.turn = undefined;
     if (this.#turnEnded) {
@@ -296,7 +303,7 @@ export class LiveActor implements LocalMailbox {
   }
 
   /** @throws SkeinException with VIRTUAL_STATE_INVALID, QUOTA_EXCEEDED or LEASE_LOST, before anything has changed */
-  #commit(turn: Turn, data: TurnData): Promise<Result<void>> {
+  #commit(turn: Turn, data: TurnData, connections: TurnConnections): Promise<Result<void>> {
     const { activation } = this;
     const { key } = activation;
     const { definition, activations } = this.#type;
@@ -321,8 +328,12 @@ export class LiveActor implements LocalMailbox {
     }
     for (const message of turn.sends) rows.push(outgoingRow(this.#partition, message));
     // `initial` may be nondeterministic, so its result is stored with the actor's first change.
-    const isChanged = text !== activation.text || (!activation.isStored && rows.length > 0);
+    const isChanged =
+      text !== activation.text ||
+      (!activation.isStored && rows.some(([, , value]) => value !== null));
     if (isChanged && !turn.wantsErasure) rows.push(stateRow(key, text, definition.version));
+    // A connection alone does not create its actor.
+    for (const row of connections.rows(key, nowMs())) rows.push(row);
     // The handler may have put shared objects into the state, so the next turn gets copies of them.
     this.#state = turn.wantsErasure ? copy : Object.assign(this.#state as object, copy);
     activation.isStored = !turn.wantsErasure && (activation.isStored || isChanged);

@@ -36,10 +36,18 @@ const HASH_LENGTH = 16;
 const shortHash = (value: Json): string =>
   hash('sha256', canonicalJson(value)).slice(0, HASH_LENGTH);
 
-/** Hashes a message's idempotency key and its content. */
-export const keyedMessage = (key: string, type: string, payload: Json): KeyedMessage => ({
+/** Hashes a message's idempotency key and its content. That includes the caller's identity, so that no other caller gets the reply. */
+export const keyedMessage = (
+  key: string,
+  type: string,
+  payload: Json,
+  identity?: Json,
+): KeyedMessage => ({
   key,
-  receipt: [shortHash(key), shortHash([type, payload])],
+  receipt: [
+    shortHash(key),
+    shortHash(identity === undefined ? [type, payload] : [type, payload, identity]),
+  ],
 });
 
 /**

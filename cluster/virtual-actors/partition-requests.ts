@@ -1,11 +1,13 @@
 /** Serves the requests that read a partition's actors without activating them, and those that import, repair and erase actors. */
 
 import {
-  type ActorEventPage,
   type ActorInspection,
   type ActorListing,
+  type ConnectionReport,
+  type EndedSocket,
   errorOf,
   type FailingWorkList,
+  type PolledPage,
   type RepairResult,
   valueIn,
   within,
@@ -14,6 +16,8 @@ import type { Row } from '../../store/index.ts';
 import type { StoredState } from './actor-record.ts';
 import type { Backlog, Ticket } from './backlog.ts';
 import { type CensusPage, type CensusRequest, countPage } from './census.ts';
+import type { ConnectionLeases } from './connections/connection-leases.ts';
+import { openConnectionsIn } from './connections/connection-rows.ts';
 import { lastEventIn, readEvents } from './event-feed.ts';
 import { FAILURES_MIN, type FailingRows } from './failing-rows.ts';
 import { failingWorkIn } from './failing-work.ts';
@@ -32,19 +36,25 @@ import {
 } from './storage/fields.ts';
 import { type RowView, readField } from './storage/row-view.ts';
 import { bytesOfTenant, countActors, mayHaveTenant, nextDeletions } from './storage/tenant-rows.ts';
+import { type ActorSearch, type FoundActors, searchAmong, summaryIn } from './summaries.ts';
 import type { FailedMessage } from './turn-causes.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
 
 /** The payload and the reply of each request. They travel like messages, under reserved types. */
 export interface Requests {
-  /** Waits up to `waitMs` for an event after `after`. */
-  readonly $events: readonly [{ after?: number | undefined; waitMs: number }, ActorEventPage];
+  /** Waits up to `waitMs` for an event after `after`, or for a transient one after the position `since`. */
+  readonly $events: readonly [
+    { after?: number | undefined; since?: number | undefined; waitMs: number },
+    PolledPage,
+  ];
+  readonly $connections: readonly [ConnectionReport, readonly EndedSocket[]];
   readonly $inspect: readonly [null, ActorInspection];
   readonly $list: readonly [
     { prefix: string; after: string; limit: number },
     readonly ActorListing[],
   ];
+  readonly $search: readonly [ActorSearch, FoundActors];
   /** Counts one page of the durable actors whose keys start with a prefix. */
   readonly $census: readonly [CensusRequest, CensusPage];
   /** Lists all failing work of one actor, or without a key what keeps failing among the keys with a prefix. */
@@ -62,8 +72,10 @@ export interface Requests {
 
 const REQUESTS: ReadonlySet<string> = new Set<keyof Requests>([
   '$events',
+  '$connections',
   '$inspect',
   '$list',
+  '$search',
   '$census',
   '$failing',
   '$repair',
@@ -77,6 +89,7 @@ export const isRequest = (type: string): type is keyof Requests => REQUESTS.has(
 
 interface Home extends RepairHome {
   readonly failing: FailingRows;
+  readonly leases: Pick<ConnectionLeases, 'report'>;
   readonly backlogOf: (key: string) => Backlog | undefined;
 }
 
@@ -125,8 +138,12 @@ export class PartitionRequests {
 
   committed(rows: readonly Row[]): void {
     if (this.#waiting.size === 0) return;
-    for (const [key, field] of rows)
-      if (field === FIELD.feed) for (const wake of this.#waiting.get(key) ?? []) wake();
+    for (const [key, field] of rows) if (field === FIELD.feed) this.wake(key);
+  }
+
+  /** Answers the subscribers that wait for an actor's next event. */
+  wake(key: string): void {
+    for (const wake of this.#waiting.get(key) ?? []) wake();
   }
 
   close(): void {
@@ -135,8 +152,10 @@ export class PartitionRequests {
 
   #serve(type: keyof Requests, key: string, payload: never): unknown {
     if (type === '$events') return this.#events(key, payload);
+    if (type === '$connections') return this.#home.leases.report(payload);
     if (type === '$inspect') return this.#inspect(key);
     if (type === '$failing') return this.#failing(key, payload);
+    if (type === '$search') return this.#search(payload);
     if (type === '$census') return this.#census(payload);
     if (type === '$measure') return bytesOfTenant(this.#home.partition.rows, payload);
     if (type === '$erase') return this.#erase(payload);
@@ -152,19 +171,24 @@ export class PartitionRequests {
 
   async #events(
     key: string,
-    { after, waitMs }: Requests['$events'][0],
-  ): Promise<ActorEventPage | undefined> {
+    { after, since, waitMs }: Requests['$events'][0],
+  ): Promise<PolledPage | undefined> {
     const actor = formatVirtualAddress({ kind: this.#type.definition.kind, key });
-    const page = valueIn(readEvents(actor, this.#written(key), after));
-    if (page.events.length > 0 || !(waitMs > 0)) return page;
+    const read = (): PolledPage => {
+      const durable = valueIn(readEvents(actor, this.#written(key), after));
+      if (since === undefined) return durable;
+      const lastRead = durable.events.at(-1)?.sequence ?? durable.last;
+      return { ...durable, ...this.#home.transient.read(key, since, lastRead) };
+    };
+    const page = read();
+    if (page.events.length > 0 || page.since !== since || !(waitMs > 0)) return page;
     const { promise, resolve } = Promise.withResolvers<void>();
     const waiters = this.#waiting.get(key) ?? new Set();
     this.#waiting.set(key, waiters.add(resolve));
     await within(this.#type.ports.timers, Math.min(waitMs, WAIT_MS_MAX), promise);
     waiters.delete(resolve);
     if (waiters.size === 0) this.#waiting.delete(key);
-    if (!this.#home.partition.isHeld) return undefined;
-    return valueIn(readEvents(actor, this.#written(key), after));
+    return this.#home.partition.isHeld ? read() : undefined;
   }
 
   #inspect(key: string): ActorInspection {
@@ -188,6 +212,8 @@ export class PartitionRequests {
         retryAtMs: retry?.atMs,
       }),
     );
+    const connections = [...openConnectionsIn(view).take(LIST_MAX + 1)];
+    if (connections.length > LIST_MAX) isTruncated = true;
     const backlog = this.#home.backlogOf(key);
     const address = formatVirtualAddress({ kind: this.#type.definition.kind, key });
     const inspection = {
@@ -196,6 +222,7 @@ export class PartitionRequests {
       paused: readField(view, FIELD.paused),
       reminders,
       failedMessages: valuesOf<FailedMessage>(FIELD.failedMessage),
+      connections: connections.length > 0 ? connections.slice(0, LIST_MAX) : undefined,
       isTruncated,
       storageBytes: readField<number>(view, FIELD.size) ?? 0,
       lastEvent: lastEventIn(view),
@@ -239,6 +266,14 @@ export class PartitionRequests {
     return Array.from(keys, (key) => this.#listing(key));
   }
 
+  #search(search: ActorSearch): FoundActors {
+    const keys = this.#storedKeys(search.prefix, search.after);
+    return searchAmong(
+      keys.map((key) => this.#listing(key)),
+      search,
+    );
+  }
+
   #census({ prefix, after, handlers }: CensusRequest): CensusPage {
     return countPage(this.#storedKeys(prefix, after), (key) => this.#written(key), handlers);
   }
@@ -258,10 +293,12 @@ export class PartitionRequests {
   }
 
   #listing(key: string): ActorListing {
+    const summary = this.#type.hasTenants ? summaryIn(this.#written(key)) : undefined;
     return {
       key,
       node: this.#type.system.node,
       isActive: this.#home.activationOf(key) !== undefined,
+      ...(summary && { summary }),
     };
   }
 

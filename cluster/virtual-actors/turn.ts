@@ -14,6 +14,7 @@ import {
   type Result,
   valueIn,
 } from '../../contracts/index.ts';
+import type { VirtualConnections } from './connections/turn-connections.ts';
 import type { NewEvent } from './event-feed.ts';
 import type { FencingToken } from './fencing-token.ts';
 import { type OutgoingMessage, RUNS_KIND } from './outbox.ts';
@@ -35,6 +36,7 @@ export interface TurnOptions {
   readonly log: Log;
   readonly trace: TurnTrace;
   readonly data: TurnData;
+  readonly connections: VirtualConnections;
   /** Settles when the changes of earlier turns are durable. */
   readonly durable: Promise<Result<void>>;
   /** Returns the sequence of the last event of earlier turns. */
@@ -95,6 +97,7 @@ export class Turn {
       queued: options.queued,
       meter: options.meter,
       lastEvent: options.lastEvent,
+      connections: options.connections,
       countAsFailed: () => {
         this.countsAsFailed = true;
       },

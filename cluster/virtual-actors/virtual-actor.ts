@@ -19,6 +19,7 @@ import {
   type VirtualStorage,
 } from '../../contracts/index.ts';
 import type { AskResult, ProtocolOf } from '../../kernel/index.ts';
+import type { VirtualConnections } from './connections/turn-connections.ts';
 import type { FencingToken } from './fencing-token.ts';
 import type { NewReceipt } from './stored-receipts.ts';
 import type { TurnFacts } from './turn-report.ts';
@@ -151,6 +152,11 @@ export interface VirtualContext {
    * @internal
    */
   readonly lastEvent?: () => number;
+  /**
+   * The connections of clients to this actor.
+   * @internal
+   */
+  readonly connections?: VirtualConnections;
   /**
    * Counts this turn as failed, for a handler that reports a failure in its reply.
    * @internal

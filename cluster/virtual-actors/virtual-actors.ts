@@ -34,7 +34,7 @@ import {
 import { acceptTerms, type LeaseTerms } from '../placement/lease-terms.ts';
 import { type Candidate, checkRequiredLabels } from '../placement/rendezvous.ts';
 import { ActivationBudget } from './activations.ts';
-import { type ActorQueries, actorQueries } from './actor-queries.ts';
+import { type ActorQueries, actorQueries, searchActors } from './actor-queries.ts';
 import type {
   HotActor,
   RefusedCall,
@@ -44,6 +44,7 @@ import type {
 } from './actor-statistics.ts';
 import { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
+import { GatewayRequests } from './connections/gateway-requests.ts';
 import type { FailingRow } from './failing-row.ts';
 import { FailureLog } from './failure-log.ts';
 import type { LocalMailbox } from './live-actor.ts';
@@ -54,6 +55,7 @@ import { RecentTurns } from './recent-turns.ts';
 import { RepairRequests } from './repair-requests.ts';
 import { type Route, type RoutedMessage, Router } from './router.ts';
 import { StandaloneActors } from './standalone-actors.ts';
+import type { ActorSearch, FoundActors } from './summaries.ts';
 import { TenantActors } from './tenant-actors.ts';
 import type { TurnListener } from './turn-report.ts';
 import { type Exposure, readAccess, type TypeAccess } from './type-access.ts';
@@ -187,6 +189,10 @@ const REGISTER_OPTIONS = knownOptions<RegisterOptions>({ host: true, expose: tru
 export class VirtualActors {
   /** Lists and inspects actors, and subscribes to their events. */
   readonly queries: ActorQueries;
+  /** @internal */
+  readonly gatewayRequests: GatewayRequests;
+  /** @internal See `searchActors`. */
+  readonly search: (kind: string, search: ActorSearch) => Promise<FoundActors>;
   /** @internal Measures and erases the actors of tenants. */
   readonly tenants: TenantActors = new TenantActors(
     () => this.#opened(),
@@ -244,11 +250,14 @@ export class VirtualActors {
     this.#terms = terms;
     this.#budget = new ActivationBudget((options.activeMiB ?? ACTIVE_MIB) * 2 ** 20);
     this.failureLog = new FailureLog(options.log, options.ports.clock, options.ports.timers);
-    this.queries = actorQueries({
+    const queryParts = {
       opened: () => this.#opened(),
       isClosed: () => this.#isClosed,
       timers: options.ports.timers,
-    });
+    };
+    this.queries = actorQueries(queryParts);
+    this.search = (kind, search) => searchActors(queryParts, kind, search);
+    this.gatewayRequests = new GatewayRequests(queryParts);
   }
 
   /**

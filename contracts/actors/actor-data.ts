@@ -52,6 +52,8 @@ export interface ActorListing {
   /** The node that owns its partition. */
   readonly node: string;
   readonly isActive: boolean;
+  /** The labels that a durable actor has derived from its state, if its code does. */
+  readonly summary?: Readonly<Record<string, string>> | undefined;
 }
 
 /** What is stored for one actor. */
@@ -84,7 +86,13 @@ export interface ActorInspection extends ActorListing {
     readonly retryAtMs: number;
     readonly reason: string;
   }[];
-  /** Set if it has more reminders or failed messages than are listed. */
+  /** The first 1,000 connections of clients, if it has any. */
+  readonly connections?: readonly {
+    readonly id: string;
+    readonly identity?: Json | undefined;
+    readonly connectedAtMs: number;
+  }[];
+  /** Set if it has more reminders, failed messages or connections than are listed. */
   readonly isTruncated?: true;
   /** The size of its storage and reminders. */
   readonly storageBytes: number;

@@ -9,6 +9,7 @@ import type { Json } from '../errors/outcome.ts';
 import { LIMITS } from '../limits.ts';
 import { AuthorSchema } from '../validation/author-schema.ts';
 import { closed } from '../validation/check.ts';
+import type { ConnectionFacts, DisconnectReason } from './connections.ts';
 
 const MESSAGE_TYPES_MAX = 100;
 
@@ -68,6 +69,15 @@ export type TurnCause =
       readonly isOmitted?: true;
       /** The turn must report whether it has changed the state. */
       readonly isReadOnly?: true;
+      readonly identity?: Json;
+      /** Set if the call has arrived on a connection. */
+      readonly connectionId?: string;
+    }
+  | {
+      readonly kind: 'connection';
+      readonly name: 'onConnect' | 'onDisconnect';
+      readonly connection: ConnectionFacts;
+      readonly reason?: DisconnectReason;
     }
   | {
       readonly kind: 'reminder';
@@ -144,11 +154,13 @@ const bound = Type.Optional(Type.String());
 /**
  * A request to read an actor's storage. A key is answered with `[value]` or `[]`, and a range with
  * `{ entries, isLast }`. `after` is the last key of the previous answer. `lastEvent` is answered with
- * the sequence of the latest event of earlier turns.
+ * the sequence of the latest event of earlier turns. `connectionsAfter` is the last ID of the previous answer, or null,
+ * and is answered like a range.
  */
 export const StorageReadSchema = Type.Union([
   Type.Object({ key: Type.String() }, closed),
   Type.Object({ lastEvent: Type.Literal(true) }, closed),
+  Type.Object({ connectionsAfter: Type.Union([Type.String(), Type.Null()]) }, closed),
   Type.Object(
     {
       prefix: bound,
@@ -170,6 +182,7 @@ const text = Type.String({ maxLength: 300 });
 const mismatch = Type.Object({ pointer: text, found: text, expected: text }, closed);
 
 const safeName = Type.String({ pattern: '^[A-Za-z0-9._-]{1,64}$' });
+const connectionId = Type.String({ maxLength: 64 });
 
 /**
  * The output of one turn. The skill is untrusted, so any other shape fails with
@@ -183,7 +196,7 @@ export const TurnOutputSchema = Type.Object(
     stateVersion: Type.Optional(Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER })),
     /** The `knownFields` of later turns, if the input had that. */
     fields: Type.Optional(Type.Array(Type.String({ maxLength: 128 }), { maxItems: 256 })),
-    /** Set only by a read-only method, whose state the node never stores. */
+    /** Set only by a read-only method, whose state the node never stores, and by the turn of a connection. */
     isStateChanged: Type.Optional(Type.Boolean()),
     /** Reminders to set or cancel, in this order. */
     reminders: Type.Array(
@@ -224,6 +237,26 @@ export const TurnOutputSchema = Type.Object(
       ),
     ),
     events: Type.Optional(Type.Array(Type.Object({ type: safeName, payload: json }, closed))),
+    /** Transient events. One without `to` is for all connections but `except`. */
+    transient: Type.Optional(
+      Type.Array(
+        Type.Object(
+          {
+            type: safeName,
+            payload: json,
+            to: Type.Optional(connectionId),
+            except: Type.Optional(connectionId),
+          },
+          closed,
+        ),
+      ),
+    ),
+    /** The connections to close, after those events. */
+    closes: Type.Optional(Type.Array(Type.Object({ to: connectionId, closeReason: text }, closed))),
+    /** The labels by which the actor is listed, if its code derives any. */
+    summary: Type.Optional(
+      Type.Record(safeName, Type.String({ maxLength: 255 }), { ...closed, maxProperties: 32 }),
+    ),
     /** Durable messages to actors of the same tenant. */
     messages: Type.Optional(
       Type.Array(

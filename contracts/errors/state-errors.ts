@@ -124,6 +124,15 @@ export const STATE_ERRORS = {
     (d) => `the actor ${d.actor} is paused, so the request was not processed`,
     '`skein actors show KIND KEY` shows who has paused it, and `skein actors resume KIND KEY` resumes it. Its reminders and durable messages wait until then.',
   ),
+  CONNECTION_CLOSED: row(
+    'delivery',
+    409,
+    1,
+    'final',
+  )<{ actor: string; reason: string }>(
+    (d) => `the connection to ${d.actor} is closed: ${d.reason}`,
+    'Open a new connection. If the error is retryable, the connection was lost, and `skein/client` does that by itself.',
+  ),
   FAILING_WORK_NOT_FOUND: missing<{ actor: string; work: string }>(
     (d) => `the actor ${d.actor} has no failing ${d.work}`,
     'It may have succeeded or been discarded meanwhile. `skein actors failing KIND KEY` lists what is failing.',

@@ -39,6 +39,8 @@ export {
   type DurableActorTest,
   type FiredTurn,
   type SentMessage,
+  type TestCallOptions,
+  type TestConnection,
   testActor,
 } from './test-actor.ts';
 export type { TestNode } from './test-node.ts';

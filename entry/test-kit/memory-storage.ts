@@ -24,12 +24,13 @@ export class MemoryStorage {
     this.#values = new Map(this.entries);
   }
 
-  /** Returns what a turn reads, given the sequence of the actor's latest event. */
-  readable(lastEvent = 0): ReadableStorage {
+  /** Returns what a turn reads, given the sequence of the actor's latest event and its connections. */
+  readable(lastEvent = 0, connections: ReadableStorage['connections'] = () => []): ReadableStorage {
     return {
       get: (key) => this.#values.get(key),
       range: (range) => this.#range(range),
       lastEvent: () => lastEvent,
+      connections,
     };
   }
 

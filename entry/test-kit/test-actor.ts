@@ -10,10 +10,12 @@ import {
   checkMessages,
   checkMethod,
   checkReadOnly,
+  createsActor,
   failureOfStopped,
   failureOfUnfit,
   isReadOnly,
   markedCause,
+  packArguments,
   readActorMessage,
   readTurnOutput,
   runRequestsIn,
@@ -28,27 +30,43 @@ import {
 import {
   type ActorEvent,
   assertKnownOptions,
+  connectionEnded,
   DEFAULT_TENANT,
+  type DisconnectReason,
   failure,
   type Json,
   type KeyValue,
   knownOptions,
   optionsOfSchema,
+  packValue,
   type Result,
   type SkillManifest,
   success,
   type TurnCause,
   type TurnInput,
   type TurnOutput,
+  unpackValue,
   valueIn,
 } from '../../contracts/index.ts';
 import { GrantSchema, grantsFrom } from '../../contracts/schemas.ts';
-import { type ActorClient, type AnyDurableActor, defineDurableActor } from '../../entry/actor.ts';
+import {
+  type ActorClient,
+  type AnyDurableActor,
+  defineDurableActor,
+  type EventOf,
+  type IdentityOf,
+  type TransientEventOf,
+} from '../../entry/actor.ts';
 import { compileActorTurn, effectiveGrants, keyValueSpace } from '../../sandbox/index.ts';
 import { manifestOfActor } from '../../skills/index.ts';
 import { requireArgument } from './expectation.ts';
 import { FAKE_OPTIONS, keyValueOf } from './fake-effects.ts';
 import { loadModule } from './load-handler.ts';
+import {
+  type MemoryConnection,
+  MemoryConnections,
+  type ReceivedEvent,
+} from './memory-connections.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRun } from './skill-run.ts';
@@ -112,6 +130,8 @@ const ACTOR_OPTIONS = knownOptions<ActorTestOptions>({
   seed: true,
 });
 
+type TestCaller = TestCallOptions & { readonly connectionId?: string };
+
 const TURNS_MAX = 10_000;
 /** A node's initial backoff before it retries a failed reminder. */
 const RETRY_MS = 1_000;
@@ -145,7 +165,11 @@ export async function testActor(options: ActorTestOptions): Promise<ActorTest> {
   const space = keyValueSpace(DEFAULT_TENANT, manifest.name);
   const store = await keyValueOf(kv, space, { wallMs });
   test = new ActorTest(options, manifest, store);
-  return Object.assign(test, { call: callsOf(test, manifest) });
+  const opened = test;
+  return Object.assign(opened, {
+    call: callsOf(manifest, (type, input, options) => opened.ask(type, input, options)),
+    connect: (identity?: unknown) => opened.openConnection(identity),
+  });
 }
 
 function derivedManifest(actor: ActorTestOptions['actor']): SkillManifest {
@@ -156,18 +180,48 @@ function derivedManifest(actor: ActorTestOptions['actor']): SkillManifest {
   return valueIn(manifestOfActor(defineDurableActor(actor as never) as AnyDurableActor));
 }
 
-const callsOf = (test: ActorTest, { actor }: SkillManifest): object =>
+/** The options of a call in a test. */
+export interface TestCallOptions<Identity = unknown> {
+  /** Becomes `ctx.identity`. */
+  readonly identity?: Identity;
+}
+
+const CALL_OPTIONS = knownOptions<TestCallOptions>({ identity: true });
+
+type Ask = (type: string, input?: Json, options?: TestCallOptions) => Promise<ActorTurn>;
+
+const callsOf = ({ actor }: SkillManifest, ask: Ask): object =>
   Object.fromEntries(
     Object.keys(actor?.messages ?? {}).map((type) => [
       type,
-      async (input?: Json) => valueIn((await test.ask(type, input)).result),
+      async (input?: Json, options?: TestCallOptions) =>
+        valueIn((await ask(type, input, options)).result),
     ]),
   );
+
+/** The connection of a client to an actor under test. */
+export interface TestConnection<Actor extends AnyDurableActor = AnyDurableActor> {
+  readonly id: string;
+  /** The actor's methods. A failed turn rejects with its error. */
+  readonly call: ActorClient<Actor, never>['call'];
+  /** The events and the transient events that have reached this connection, in order and without their times. */
+  readonly received: readonly (EventOf<Actor> | TransientEventOf<Actor> extends infer Event
+    ? Event extends unknown
+      ? Omit<Event, 'atMs'>
+      : never
+    : never)[];
+  /** The reason with which the actor has closed it, if it has. */
+  readonly closeReason: string | undefined;
+  /** Ends the connection, by default as a client that leaves. It rejects with the error of `onDisconnect`. */
+  readonly close: (reason?: 'left' | 'lost') => Promise<void>;
+}
 
 /** A one-file actor under test, with the types of its definition. */
 export type DurableActorTest<Actor extends AnyDurableActor> = ActorTest & {
   /** The actor's methods, as a client has them. A failed turn rejects with its error. */
-  readonly call: ActorClient<Actor, never>['call'];
+  readonly call: ActorClient<Actor, TestCallOptions<IdentityOf<Actor>>>['call'];
+  /** Connects a client. It rejects with the error of `onConnect`. */
+  readonly connect: (identity?: IdentityOf<Actor>) => Promise<TestConnection<Actor>>;
   /** A copy of the state, or null if none is stored. */
   readonly state: ReturnType<NonNullable<Actor['state']>> | null;
 };
@@ -185,6 +239,8 @@ export class ActorTest {
   #reminders: readonly Reminder[] = [];
   #storage: MemoryStorage;
   readonly #events: ActorEvent[] = [];
+  readonly #connections = new MemoryConnections();
+  #summary: Readonly<Record<string, string>> | undefined;
   readonly #runRequests: Json[] = [];
   readonly #sent: SentMessage[] = [];
   #nowMs: number;
@@ -199,8 +255,13 @@ export class ActorTest {
     this.#manifest = manifest;
     this.#store = store;
     this.#key = key;
-    this.#state = kept?.state ?? null;
-    this.#storage = new MemoryStorage(Object.entries(structuredClone(options.storage ?? {})));
+    this.#state = packValue(kept?.state ?? null) as Json;
+    this.#storage = new MemoryStorage(
+      Object.entries(options.storage ?? {}).map(([name, value]) => [
+        name,
+        structuredClone(packValue(value)) as Json,
+      ]),
+    );
     this.#version = kept ? (kept.version ?? manifest.version) : null;
     this.#stateVersion = kept?.stateVersion ?? null;
     this.#knownFields = kept?.fields;
@@ -211,12 +272,18 @@ export class ActorTest {
    * A copy of the actor's state. It is null before the first successful turn and after `ctx.erase`.
    */
   get state(): Json {
-    return structuredClone(this.#state);
+    return unpackValue(structuredClone(this.#state)) as Json;
+  }
+
+  /** The labels that the actor's `summary` has derived from its stored state. */
+  get summary(): Readonly<Record<string, string>> | undefined {
+    return this.#summary;
   }
 
   /** A copy of the actor's storage. */
   get storage(): Readonly<Record<string, Json>> {
-    return structuredClone(Object.fromEntries(this.#storage.entries));
+    const entries = structuredClone(this.#storage.entries);
+    return Object.fromEntries(entries.map(([name, value]) => [name, unpackValue(value) as Json]));
   }
 
   /** The events that successful turns have published, in order. */
@@ -257,12 +324,68 @@ export class ActorTest {
    * Sends a message and runs its turn. `result` carries any failure: a skill error,
    * ARGUMENT_INVALID for a payload that is not JSON, MESSAGE_UNHANDLED or VIRTUAL_STATE_INVALID.
    */
-  async ask(type: string, payload?: Json): Promise<ActorTurn> {
+  async ask(type: string, payload?: Json, options: TestCallOptions = {}): Promise<ActorTurn> {
+    assertKnownOptions(type, CALL_OPTIONS, options);
+    return this.#ask(type, payload, options);
+  }
+
+  /** @internal Implements `connect`. */
+  async openConnection(given: unknown): Promise<object> {
+    const { identity } = valueIn(this.#read('onConnect', undefined, { identity: given }));
+    const facts = this.#connections.next(identity, this.#nowMs);
+    const cause = { kind: 'connection', name: 'onConnect', connection: facts } as const;
+    valueIn((await this.#execute(cause, this.#reminders)).result);
+    const connection = this.#connections.get(facts.id) as MemoryConnection;
+    await this.#endClosed();
+    const ask: Ask = async (type, payload) => {
+      if (!this.#connections.get(facts.id)) {
+        const reason = connection.closeReason ?? 'the client has closed it';
+        valueIn(connectionEnded(`${this.#manifest.name}/${this.#key}`, reason));
+      }
+      return this.#ask(type, payload, { identity: given, connectionId: facts.id });
+    };
+    return {
+      id: facts.id,
+      call: callsOf(this.#manifest, ask),
+      get received(): readonly ReceivedEvent[] {
+        return [...connection.received];
+      },
+      get closeReason(): string | undefined {
+        return connection.closeReason;
+      },
+      close: (reason: DisconnectReason = 'left') => this.#disconnect(connection, reason),
+    };
+  }
+
+  #read(type: string, payload: unknown, caller: TestCaller): ReturnType<typeof readActorMessage> {
+    const values = packArguments({ payload, identity: caller.identity });
+    const message = { skill: this.#manifest.name, key: this.#key, type, ...caller };
+    return values.ok ? readActorMessage({ ...message, ...values.value }) : values;
+  }
+
+  async #ask(type: string, payload: unknown, caller: TestCaller): Promise<ActorTurn> {
     const result =
-      checkMethod(this.#manifest, this.#key, type) ??
-      readActorMessage({ skill: this.#manifest.name, key: this.#key, type, payload });
-    if (result.ok) return this.#turn(causeOf(result.value), this.#reminders);
-    return { result, calls: [], lines: [], thrown: undefined };
+      checkMethod(this.#manifest, this.#key, type) ?? this.#read(type, payload, caller);
+    if (!result.ok) return { result, calls: [], lines: [], thrown: undefined };
+    const { opening: _, ...message } = result.value;
+    return this.#turn(causeOf(message), this.#reminders);
+  }
+
+  /** @throws SkeinException with the error of `onDisconnect`, which a node would retry. */
+  async #disconnect(connection: MemoryConnection, reason: DisconnectReason): Promise<void> {
+    if (!this.#connections.delete(connection)) return;
+    const cause = {
+      kind: 'connection',
+      name: 'onDisconnect',
+      connection: connection.facts,
+      reason,
+    } as const;
+    valueIn((await this.#turn(cause, this.#reminders)).result);
+  }
+
+  async #endClosed(): Promise<void> {
+    const closed = this.#connections.closed();
+    if (closed) await this.#disconnect(closed, 'closed');
   }
 
   /**
@@ -305,14 +428,21 @@ export class ActorTest {
     return { ...turn, name, sequence };
   }
 
+  /** Executes a turn, and then `onDisconnect` for the connections that it has closed. */
   async #turn(cause: TurnCause, reminders: readonly Reminder[]): Promise<ActorTurn> {
+    const turn = await this.#execute(cause, reminders);
+    await this.#endClosed();
+    return turn;
+  }
+
+  async #execute(cause: TurnCause, reminders: readonly Reminder[]): Promise<ActorTurn> {
     const { grants, fakes = {}, seed = 'skein' } = this.#options;
     const manifest = this.#manifest;
     const input: TurnInput = {
       key: this.#key,
       cause: markedCause(manifest, cause),
       version: manifest.version,
-      state: this.state,
+      state: structuredClone(this.#state),
       writtenBy: this.#version,
       stateVersion: this.#stateVersion,
       ...(this.#knownFields && { knownFields: this.#knownFields }),
@@ -347,7 +477,9 @@ export class ActorTest {
     if (!module.ok) throw new Error(module.error.message);
     const turn = turnOf(module.value.actor);
     if (!turn) throw new Error('the module has no export `actor` with `receive`');
-    const readable = this.#storage.readable(this.#events.length);
+    const readable = this.#storage.readable(this.#events.length, (afterId) =>
+      this.#connections.list(afterId),
+    );
     return turn(input, ctx, async (requests) => valueIn(answerReads(readable, requests)));
   };
 
@@ -374,7 +506,11 @@ export class ActorTest {
       checkMessages(this.#manifest, output) ??
       this.#checkGrants(output);
     if (refused) return refused;
-    if (isReadOnly(this.#manifest, cause)) return success(output.reply);
+    const reply = success(unpackValue(output.reply) as Json);
+    if (isReadOnly(this.#manifest, cause)) {
+      this.#connections.deliver([], output);
+      return reply;
+    }
     const requests = runRequestsIn(output);
     if (!requests.ok) return requests;
     const storage = this.#storage.after(output);
@@ -397,18 +533,28 @@ export class ActorTest {
     const image = snapshotActorState(this.#address, stored);
     if (!image.ok) return image;
     this.#storage = output.erase ? new MemoryStorage() : storage.value;
-    for (const event of output.events ?? [])
-      this.#events.push({ sequence: this.#events.length + 1, ...event, atMs: this.#nowMs });
+    const events = (output.events ?? []).map(({ type, payload }, at) => ({
+      sequence: this.#events.length + 1 + at,
+      type,
+      payload: unpackValue(payload) as Json,
+      atMs: this.#nowMs,
+    }));
+    this.#events.push(...events);
+    if (cause.kind === 'connection' && cause.name === 'onConnect')
+      this.#connections.add({ ...cause.connection, identity: output.reply ?? undefined });
+    this.#connections.deliver(events, output);
     for (const { payload = null, ...to } of output.messages ?? [])
-      this.#sent.push({ ...to, payload });
+      this.#sent.push({ ...to, payload: unpackValue(payload) as Json });
     this.#runRequests.push(...(output.runs ?? []));
     this.#wantsPassivation = output.passivate;
     this.#reminders = output.erase ? [] : reminders;
+    if (this.#state === null && !createsActor(output, cause)) return reply;
+    this.#summary = output.summary;
     this.#state = output.erase ? null : (output.state as Json);
     this.#version = output.erase ? null : version;
     this.#stateVersion = output.erase ? null : (stateVersion ?? null);
     this.#knownFields = undefined;
-    return success(output.reply);
+    return reply;
   }
 
   get #address(): string {

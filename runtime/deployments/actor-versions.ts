@@ -318,7 +318,7 @@ const needsOf = (
   handler:
     cause.kind === 'message'
       ? { kind: 'method', name: cause.type }
-      : { kind: 'reminder', name: cause.name },
+      : { kind: cause.kind, name: cause.name },
   caller,
   sender: senderVersion,
   state: state.data === null ? undefined : originOf(state),
@@ -326,7 +326,7 @@ const needsOf = (
 
 function noVersionFor(turn: DurableActorTurn, state: Readonly<StoredActorState>): Failure {
   const { kind, name } = needsOf(turn, state).handler;
-  const reason = `no stored version has the ${kind} ${name} and can read state version ${state.stateVersion ?? 1}. Deploy one that does, or roll back`;
+  const reason = `no stored version has the ${kind === 'connection' ? 'handler' : kind} ${name} and can read state version ${state.stateVersion ?? 1}. Deploy one that does, or roll back`;
   const actor = actorName(turn.skill, turn.key);
   return awaitingCode(failure('VIRTUAL_STATE_INVALID', { actor, reason }).error);
 }

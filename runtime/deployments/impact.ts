@@ -115,7 +115,7 @@ export const needsCensus = ({ target, stored }: Omit<KindFacts, 'census'>): bool
 
 /** Pending work for a handler that the target lacks. `version` serves it, unless it must wait. */
 interface Leftover<Version> {
-  readonly handler: TurnNeeds['handler'];
+  readonly handler: TurnNeeds['handler'] & { readonly kind: 'method' | 'reminder' };
   readonly count: number;
   readonly version: Version | undefined;
   readonly converters: readonly Version[];

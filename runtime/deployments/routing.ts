@@ -35,7 +35,7 @@ export interface ActorVersion {
 
 /** What a turn needs from its code. */
 export interface TurnNeeds {
-  readonly handler: { readonly kind: 'method' | 'reminder'; readonly name: string };
+  readonly handler: { readonly kind: 'method' | 'reminder' | 'connection'; readonly name: string };
   /** Undefined for a reminder or a durable message. */
   readonly caller?: ActorCaller | undefined;
   /** Undefined if the actor has stored no state. */
@@ -82,11 +82,15 @@ export type TurnRoute<Version> =
   | { readonly kind: 'wait' }
   | { readonly kind: 'refuse' };
 
-export const handles = (shape: ActorShape, { kind, name }: TurnNeeds['handler']): boolean =>
-  kind === 'method'
-    ? shape.methods.includes(name)
-    : shape.reminders.includes(name) ||
-      (shape.isOneFile && shape.reminders.includes(name.split('.')[0] ?? ''));
+/** The handlers of connections are optional, so every version handles them. */
+export function handles(shape: ActorShape, { kind, name }: TurnNeeds['handler']): boolean {
+  if (kind === 'connection') return true;
+  if (kind === 'method') return shape.methods.includes(name);
+  return (
+    shape.reminders.includes(name) ||
+    (shape.isOneFile && shape.reminders.includes(name.split('.')[0] ?? ''))
+  );
+}
 
 /**
  * Returns the version for a turn. `stored` has all versions of the actor, newest first. `preferred` is the one of them

@@ -9,7 +9,6 @@ import {
   SHARED_TYPE,
 } from '../../actors/index.ts';
 import {
-  type ActorListOptions,
   formOf,
   type MemberReport,
   OTHER_CAUSES,
@@ -20,11 +19,11 @@ import {
 } from '../../cluster/index.ts';
 import {
   type ActorInspection,
-  type ActorListing,
   type FailedTurns,
   failure,
   type NodeId,
   type Result,
+  resultOf,
   success,
   type TenantId,
 } from '../../contracts/index.ts';
@@ -32,6 +31,7 @@ import type { ActorSystem } from '../../kernel/index.ts';
 import { readLogs } from '../../telemetry/index.ts';
 import type { VersionTurns } from '../deployments/outcomes.ts';
 import type { LiveActor } from '../services/durable-actors.ts';
+import { type ActorPage, type ActorPageOptions, actorPageOf } from './actor-pages.ts';
 import {
   type ActiveFilter,
   type ReportCollector,
@@ -72,13 +72,6 @@ export interface ActorTypes {
   readonly types: readonly ActorTypeSummary[];
   /** The nodes that did not answer, and are missing from the counts. */
   readonly unavailable: readonly NodeId[];
-}
-
-/** A page of the stored actors of one type. */
-export interface ActorPage {
-  readonly actors: readonly ActorListing[];
-  /** The `after` of the next page, or null on the last page. */
-  readonly next: string | null;
 }
 
 /** @internal The active actors of all nodes, ordered by key. */
@@ -123,7 +116,6 @@ export interface Place {
   readonly prefix: string;
 }
 
-const PAGE_DEFAULT = 100;
 const ACTIVE_MAX = 10_000;
 
 const firstByKey = (actors: readonly LiveActor[], limit: number): readonly LiveActor[] =>
@@ -239,23 +231,10 @@ export class ActorBrowser {
   async list(
     viewer: ActorViewer,
     kind: string,
-    { prefix = '', after, limit = PAGE_DEFAULT }: ActorListOptions = {},
+    options: ActorPageOptions = {},
   ): Promise<Result<ActorPage>> {
-    const scope = await this.#visiblePlaceOf(viewer, kind);
-    if (!scope.ok) return scope;
-    const found = await this.#parts.virtual.queries.list(scope.value.type, {
-      prefix: scope.value.prefix + prefix,
-      after: after === undefined ? undefined : scope.value.prefix + after,
-      limit: limit + 1,
-    });
-    if (!found.ok) return found;
-    const actors = found.value.slice(0, limit).map(({ key, node, isActive }) => ({
-      key: key.slice(scope.value.prefix.length),
-      node,
-      isActive,
-    }));
-    const last = found.value.length > limit ? actors.at(-1) : undefined;
-    return success({ actors, next: last?.key ?? null });
+    const place = await this.#visiblePlaceOf(viewer, kind);
+    return place.ok ? resultOf(() => actorPageOf(this.#parts, place.value, options)) : place;
   }
 
   /** Returns what one actor has stored. Fails with ACTOR_TYPE_NOT_FOUND. */

@@ -1,6 +1,6 @@
 /** The typed client of a durable actor, for the program that embeds the node. */
 
-import { type ActorMessage, readActorMessage } from '../../actors/index.ts';
+import { type ActorMessage, packArguments, readActorMessage } from '../../actors/index.ts';
 import {
   activeTrace,
   assertKnownOptions,
@@ -9,6 +9,7 @@ import {
   type Result,
   readTraceHeaders,
   resultOf,
+  unpackValue,
   valueIn,
 } from '../../contracts/index.ts';
 import type {
@@ -21,6 +22,7 @@ import type { ActorLocator } from './actor-locator.ts';
 
 const CALL_OPTIONS = knownOptions<ActorCallOptions>({
   context: true,
+  identity: true,
   idempotencyKey: true,
   timeoutMs: true,
 });
@@ -43,11 +45,13 @@ export function actorClient<Actor extends AnyDurableActor>(
   } = valueIn(readActorMessage({ ...target, type: 'any' }));
   const method =
     (type: string) =>
-    async (payload?: Json, options: ActorCallOptions = {}): Promise<Json> => {
+    async (input?: unknown, options: ActorCallOptions = {}): Promise<unknown> => {
       assertKnownOptions(type, CALL_OPTIONS, options);
       const callerTrace = readTraceHeaders(activeTrace());
       const traced = callerTrace && { callerTrace };
-      return valueIn(await actors.ask({ ...target, type, payload, ...traced, ...options }));
+      const values = valueIn(packArguments({ payload: input, identity: options.identity }));
+      const message = { ...target, type, ...traced, ...options, ...values };
+      return unpackValue(valueIn(await actors.ask(message as ActorMessage)));
     };
   // `await` and `JSON.stringify` look up `then` and `toJSON`, which must not call the actor.
   const call = new Proxy(
@@ -69,7 +73,8 @@ export function actorClient<Actor extends AnyDurableActor>(
     return (async function* () {
       const { stored, last } = valueIn(await position);
       onStatus?.({ isConnected: true });
-      yield* queries.subscribe(stored.kind, stored.key, { after: last, signal });
+      for await (const event of queries.subscribe(stored.kind, stored.key, { after: last, signal }))
+        yield { ...event, payload: unpackValue(event.payload) };
     })();
   };
   return { kind, key, call, events } as ActorClient<Actor>;

@@ -1,5 +1,5 @@
 /** Finds out how an actor is addressed, from what the hosts of its type announce. */
-import { type ActorName, moduleKey } from '../../actors/index.ts';
+import { type ActorName, type IsSharedKind, moduleKey } from '../../actors/index.ts';
 import {
   type ApiUse,
   formOf,
@@ -36,7 +36,8 @@ export interface LocatedActor {
 
 /** The part of `NodeActors` that a subscription needs. */
 export interface ActorLocator {
-  readonly virtual: Pick<VirtualActors, 'queries' | 'accessOf'>;
+  readonly virtual: Pick<VirtualActors, 'queries' | 'gatewayRequests' | 'accessOf'>;
+  readonly isSharedKind?: IsSharedKind;
   readonly locate: (actor: ActorName, options: LocateOptions) => Promise<Result<LocatedActor>>;
 }
 

@@ -14,6 +14,7 @@ import {
   type CallingRun,
   type DurableActorType,
   durableActorType,
+  hasRichValues,
   type IsSharedKind,
   type KindDependencies,
   type KindOptions,
@@ -49,7 +50,6 @@ import {
   LIMITS,
   type Log,
   mayBeProcessed,
-  outgoingHeaders,
   type Result,
   reasonOf,
   type SkeinError,
@@ -73,6 +73,7 @@ import { type RegisteredCode, registeredCodeOf } from '../deployments/registered
 import { type StoredActors, storedActors } from '../deployments/stored-actors.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { actorClient } from './actor-client.ts';
+import { ADDITIONS, additionIn, envelopeOf } from './actor-envelope.ts';
 import { hasNoHost, type LocatedActor, type LocateOptions, locateActor } from './actor-locator.ts';
 
 /** The options of `node.actors.register`. */
@@ -396,16 +397,26 @@ export class NodeActors {
     // Work that began before a suspension may finish.
     const suspended = isStep || from ? undefined : this.#parts.refusalOf?.(tenant);
     if (suspended) return suspended;
-    const early = read.value.context && refuseBeforeUpgrade('context', this.#parts.format?.());
+    const addition = additionIn(read.value);
+    const early = addition && refuseBeforeUpgrade(addition, this.#parts.format?.());
     if (early) return early;
     const startMs = system.clock.monotonicMs();
-    const api = isApi ? { method: type } : undefined;
+    const use = read.value.opening ? ({ events: true } as const) : { method: type };
+    const api = isApi ? use : undefined;
     const actor = await this.locate(
       { kind, tenant, key },
       { timeoutMs: read.value.timeoutMs, api },
     );
     if (!actor.ok) return actor;
     const { isDurable, refuse } = actor.value;
+    if (!isDurable && addition && addition !== 'context') {
+      const expected = `none, because ${kind} is no durable actor`;
+      return failure('ARGUMENT_INVALID', {
+        argument: addition,
+        found: ADDITIONS[addition],
+        expected,
+      });
+    }
     // The turn of a durable actor checks this itself. Any other does not know its caller's tenant.
     const halted = isDurable ? undefined : this.#parts.halted?.({ skill: kind, tenant });
     if (halted) return { ok: false, error: halted };
@@ -419,7 +430,9 @@ export class NodeActors {
         kind: actor.value.kind,
         key: actor.value.key,
         type: isDurable ? 'message' : type,
-        payload: isDurable ? envelopeOf(read.value, { from, caller: sender }) : (payload ?? null),
+        payload: isDurable
+          ? envelopeOf(read.value, { from, caller: sender }, system.clock.wallMs())
+          : (payload ?? null),
         idempotencyKey: isDurable ? undefined : idempotencyKey,
         timeoutMs: leftMs,
         trace,
@@ -560,7 +573,12 @@ export class NodeActors {
     const guarded: TurnRunner = (turn, state, ctx) => {
       const hasCaller = turn.message !== undefined && ctx.messageId === undefined;
       const refused = hasCaller ? undefined : this.#parts.refusalOf?.(turn.tenant);
-      return refused ? Promise.resolve(refused) : faultable(turn, state, ctx);
+      if (refused) return Promise.resolve(refused);
+      const early = refuseBeforeUpgrade('a value such as a Date', this.#parts.format?.());
+      const ended = faultable(turn, state, ctx);
+      return early
+        ? ended.then((each) => (each.ok && hasRichValues(each.value) ? early : each))
+        : ended;
     };
     return durableActorType(name, guarded, options, this.#isPlainKind, this.isSharedKind);
   }
@@ -591,19 +609,6 @@ export class NodeActors {
     return done;
   }
 }
-
-const envelopeOf = (
-  { type, payload, idempotencyKey, callerTrace, context }: Omit<ActorMessage, 'skill' | 'key'>,
-  { from, caller }: Asker,
-): object => ({
-  type,
-  ...(payload !== undefined && { payload }),
-  ...(idempotencyKey !== undefined && { idempotencyKey }),
-  ...(callerTrace && { callerTrace: outgoingHeaders(callerTrace) }),
-  ...(context && { context }),
-  ...(from && { from }),
-  ...(caller && { caller }),
-});
 
 /** Returns the newest version of a skill that this node can run. */
 function findLocal(registry: SkillRegistry, skill: string): Result<SkillPackage> {

@@ -1,12 +1,15 @@
 /** What an HTTP gateway needs from a node to serve actor tokens and subscriptions. */
 
 import { hkdfSync } from 'node:crypto';
-import { splitActorKey } from '../../actors/index.ts';
+import { moduleKey, splitActorKey, storedName } from '../../actors/index.ts';
 import {
   type ActorEvent,
-  type ActorEventPage,
+  type ActorSockets,
+  type ConnectionReport,
+  type EndedSocket,
   errorOf,
   failure,
+  type PolledPage,
   type Ports,
   type Result,
   type RunId,
@@ -22,9 +25,14 @@ export interface EventPoll {
   readonly key: string;
   /** Without it, the page holds only the latest sequence. */
   readonly after?: number | undefined;
+  /** Set for a connection, which also gets the transient events after this position. */
+  readonly since?: number | undefined;
   /** How long to wait if there is no event yet. */
   readonly waitMs: number;
 }
+
+/** The sockets that a gateway holds. Each key has its tenant prefix. */
+export type GatewayReport = ConnectionReport<ActorSockets & { readonly kind: string }>;
 
 /** A gateway's count of its subscriptions. It has no metrics endpoint, so a node exports them. */
 export interface SubscriptionReport {
@@ -89,7 +97,7 @@ export class GatewaySupport {
   }
 
   /** Returns the next events, or none after `waitMs`. Fails as `NodeActors.locate` and `ActorQueries` do. */
-  async poll(poll: EventPoll): Promise<Result<ActorEventPage>> {
+  async poll(poll: EventPoll): Promise<Result<PolledPage>> {
     const { kind, after, waitMs } = poll;
     const isOpen = after !== undefined && waitMs > 0;
     const actors = this.#actors();
@@ -111,8 +119,18 @@ export class GatewaySupport {
     return located.value.refuse(actors.virtual.accessOf(located.value.kind)) ?? page;
   }
 
-  async #read({ kind, key, after, waitMs }: EventPoll): Promise<Result<ActorEventPage>> {
-    const { queries } = this.#actors().virtual;
+  /** Passes on a gateway's report, and returns the sockets that no longer carry a connection. */
+  async reportConnections(report: GatewayReport): Promise<readonly EndedSocket[]> {
+    const actors = this.#actors();
+    const stored = report.actors.map(({ kind, key, ...sockets }) => {
+      const name = storedName({ kind, ...splitActorKey(key) }, actors.isSharedKind);
+      return { ...sockets, kind: name.kind, key: moduleKey(name.tenant, name.key) };
+    });
+    return actors.virtual.gatewayRequests.report({ ...report, actors: stored });
+  }
+
+  async #read({ kind, key, after, since, waitMs }: EventPoll): Promise<Result<PolledPage>> {
+    const { queries, gatewayRequests } = this.#actors().virtual;
     if (after === undefined || waitMs === 0) {
       const page = await queries.events(kind, key, after);
       if (page.ok) return success({ ...page.value, events: bounded(page.value.events) });
@@ -123,13 +141,14 @@ export class GatewaySupport {
     const waiting = new AbortController();
     const timer = this.#ports.timers.after(waitMs, () => waiting.abort(POLL_ENDED));
     try {
-      for await (const first of queries.subscribe(kind, key, { after, signal: waiting.signal })) {
-        // The generator cannot say whether it has more events at hand, so the rest is a query.
-        const rest = await queries.events(kind, key, first.sequence);
-        const { events, last } = rest.ok ? rest.value : { events: [], last: first.sequence };
-        return success({ events: bounded([first, ...events]), last });
-      }
-      return success({ events: [], last: after });
+      const page = await gatewayRequests.awaitEvents(
+        { kind, key },
+        { after, since },
+        waiting.signal,
+      );
+      if (!page) return success({ events: [], last: after });
+      // The transient events of a page follow its last durable one, so that must not be cut off.
+      return success(page.transient?.length ? page : { ...page, events: bounded(page.events) });
     } catch (thrown) {
       return { ok: false, error: errorOf(thrown) };
     } finally {

@@ -43,7 +43,7 @@ const stateOf = async (actor, { state, stateVersion, writtenBy, version, key }, 
   return next;
 };
 
-const isRecord = (value) => isObject(value) && !Array.isArray(value);
+const isRecord = (value) => isObject(value) && !Array.isArray(value) && (isPlain(value) || !isRichObject(value));
 
 /* An initial state that cannot be created must not stop the actors that exist already. */
 const defaultsOf = async (actor, key) => {
@@ -91,23 +91,37 @@ const shapeOf = async (actor, isOneFile, key) => {
   };
 };
 
+const summaryOf = (actor, state, key) => {
+  const labels = actor.summary(state, key);
+  if (!isObject(labels) || !isPlain(labels)) throw new InvalidValue('/summary', labels instanceof Promise ? 'a promise' : String(labels), 'a plain object of labels');
+  return Object.fromEntries(Object.entries(labels).filter(([, value]) => value !== undefined && value !== null).map(([name, value]) => {
+    if (['string', 'number', 'boolean'].includes(typeof value)) return [name, String(copyOf(value, '/summary/' + name))];
+    throw new InvalidValue('/summary/' + name, 'a value of the type ' + typeof value, 'a string, a number or a boolean');
+  }));
+};
+
 /* Answers a cause that calls no handler: the reply is the actor's shape, or the state is converted or adopted. */
 const inspect = async (actor, isOneFile, input) => {
   const { cause, key, stateVersion } = input;
   /* The schemas of a package do not apply to a turn that has stopped. */
   const nothing = stoppedBy({});
   if (cause.kind === 'describe') return { ...nothing, reply: await shapeOf(actor, isOneFile, key) };
+  const { pack } = isOneFile ? RICH_VALUES : JSON_VALUES;
   let state = input.state;
   /* This output has not stopped, so the schema of the state applies to it. */
-  if (cause.kind === 'adopt') return { reply: null, state, reminders: [], passivate: false, erase: false, stateVersion: stateVersionOf(actor), fields: (await shapeOf(actor, isOneFile, key)).fields };
+  if (cause.kind === 'adopt') return {
+    reply: null, state: pack(state, '/state'), reminders: [], passivate: false, erase: false, stateVersion: stateVersionOf(actor),
+    fields: (await shapeOf(actor, isOneFile, key)).fields, summary: isOneFile && actor.summary ? summaryOf(actor, state, key) : undefined,
+  };
   const before = fieldsIn(state);
   if (cause.to > (stateVersion ?? 1)) {
     state = await stateOf(actor, input, stateVersionOf(actor));
-    return { ...nothing, state, fields: isOneFile && input.knownFields ? await addNewFields(actor, state, input) : undefined };
+    const fields = isOneFile && input.knownFields ? await addNewFields(actor, state, input) : undefined;
+    return { ...nothing, state: pack(state, '/state'), fields };
   }
   for (let from = stateVersion ?? 1; from > cause.to; from--) state = await migrated(state, own(actor.downMigrations, from), 'down migration', from - 1);
   /* A field that the conversion has dropped gets its default again when a version that has it returns. */
   const after = fieldsIn(state);
-  return { ...nothing, state, fields: input.knownFields?.filter((field) => after.includes(field) || !before.includes(field)) };
+  return { ...nothing, state: pack(state, '/state'), fields: input.knownFields?.filter((field) => after.includes(field) || !before.includes(field)) };
 };
 `;

@@ -116,7 +116,7 @@ const rangeOptionsOf = (given) => {
 };
 
 /* Invalid arguments throw at once, so that a write that is not awaited still fails its turn. */
-const storageOf = (read, writes, checkOpen, track) => {
+const storageOf = (read, writes, checkOpen, track, { pack, unpack }) => {
   const write = (key, value) => {
     checkOpen();
     writes.set(key, value);
@@ -124,16 +124,16 @@ const storageOf = (read, writes, checkOpen, track) => {
   };
   return {
     get: (key) => {
-      if (!writes.has(textOf(key, '/storage/key'))) return track(read({ key }).then(([value]) => value));
-      return track(Promise.resolve(writes.get(key) === undefined ? undefined : copyOf(writes.get(key), '')).then());
+      if (!writes.has(textOf(key, '/storage/key'))) return track(read({ key }).then(([value]) => unpack(value)));
+      return track(Promise.resolve(writes.get(key) === undefined ? undefined : unpack(copyOf(writes.get(key), ''))).then());
     },
     put: (key, value) => {
       const pointer = '/storage/' + textOf(key, '/storage/key');
       if (value === undefined) throw new InvalidValue(pointer, 'undefined', 'plain JSON data');
-      return write(key, copyOf(value, pointer));
+      return write(key, copyOf(pack(value, pointer), pointer));
     },
     delete: (key) => write(textOf(key, '/storage/key'), undefined),
-    range: (options = {}) => track(rangeOf(read, rangeOptionsOf(options), writes)),
+    range: (options = {}) => track(rangeOf(read, rangeOptionsOf(options), writes).then((entries) => entries.map(([key, value]) => [key, unpack(value)]))),
   };
 };
 `;

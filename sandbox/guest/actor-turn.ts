@@ -4,9 +4,11 @@
  * must not contain line comments.
  */
 import { compileFunction } from 'node:vm';
+import { ACTOR_CONNECTIONS } from './actor-connections.ts';
 import { ACTOR_RUNS } from './actor-runs.ts';
 import { ACTOR_STATE } from './actor-state.ts';
 import { ACTOR_STORAGE, GUEST_LIMITS } from './actor-storage.ts';
+import { ACTOR_VALUES } from './actor-values.ts';
 import { GUEST_SPLIT_CHARACTERS } from './split-characters.ts';
 
 /**
@@ -18,11 +20,11 @@ const isObject = (value) => typeof value === 'object' && value !== null;
 const own = (object, name) => (Object.hasOwn(Object(object), name) ? object[name] : undefined);
 const isInvalidValue = (thrown) => Error.isError(thrown) && thrown instanceof InvalidValue;
 
-/* Copies the arrays and plain objects of a value, which the module may share between keys. Anything else, such as a getter, is left for the check of the turn's output. */
+/* Copies the arrays, plain objects and rich objects of a value, which the module may share between keys. Anything else, such as a getter, is left for the check of the turn's output. */
 const unshared = (value, parents = []) => {
   if (!isObject(value) || parents.length >= ${GUEST_LIMITS.skillOutputDepth} || parents.includes(value)) return value;
   const prototype = Object.getPrototypeOf(value);
-  if (!Array.isArray(value) && prototype !== null && prototype !== Object.prototype) return value;
+  if (!Array.isArray(value) && prototype !== null && prototype !== Object.prototype) return isRichObject(value) ? valueOfForm(formOf(value, '')) : value;
   const copy = Array.isArray(value) ? new Array(value.length) : Object.create(prototype);
   const path = [...parents, value];
   for (const name of Object.keys(value)) {
@@ -33,7 +35,7 @@ const unshared = (value, parents = []) => {
   return copy;
 };
 
-${ACTOR_STATE}${ACTOR_RUNS}
+${ACTOR_VALUES}${ACTOR_STATE}${ACTOR_RUNS}${ACTOR_CONNECTIONS}
 const validated = async (schema, value, pointer) => {
   const result = await schema['~standard'].validate(value);
   if (!result.issues) return result.value;
@@ -41,16 +43,17 @@ const validated = async (schema, value, pointer) => {
   const names = Array.from(path, (step) => String(isObject(step) ? step.key : step));
   const found = names.reduce((whole, name) => own(whole, name), value);
   const place = [pointer, ...names].join('/') || '/';
-  throw new InvalidValue(place, JSON.stringify(found) ?? 'nothing', 'a value that its schema accepts (' + message + ')');
+  throw new InvalidValue(place, JSON.stringify(found, (_, part) => (typeof part === 'bigint' ? part + 'n' : part)) ?? 'nothing', 'a value that its schema accepts (' + message + ')');
 };
 
 const turnOf = (actor) => {
   if (!isObject(actor)) return undefined;
   if (isObject(actor.receive)) return (input, ctx, readStorage) => turn(actor, undefined, input, ctx, readStorage);
   if (!isObject(actor.methods)) return undefined;
-  const { state: initial, methods: receive, reminders, version, migrations, downMigrations, input = {}, events = {} } = actor;
-  const handlers = { initial, receive, reminders, version, migrations, downMigrations };
-  return (given, ctx, readStorage) => turn(handlers, { input, events }, given, ctx, readStorage);
+  const { state: initial, methods: receive, reminders, version, migrations, downMigrations, onConnect, onDisconnect, summary } = actor;
+  const { input = {}, events = {}, transientEvents = {}, identity } = actor;
+  const handlers = { initial, receive, reminders, version, migrations, downMigrations, onConnect, onDisconnect, summary };
+  return (given, ctx, readStorage) => turn(handlers, { input, events, transientEvents, identity }, given, ctx, readStorage);
 };
 
 /* The node checks this too, but cannot tell which of the forms of a reminder was meant. */
@@ -108,17 +111,48 @@ const warnIfGranted = ({ log }, message, fields) => {
   }
 };
 
-const execute = async (actor, schemas, input, ctx, reader) => {
+/* Another actor's values cross the host as JSON. */
+const withRichCalls = ({ ask, tell }) => Object.freeze({
+  ask: async (...call) => unpack(await ask(...call.map((each, at) => (at === 3 ? pack(each, '/actor/ask') : each)))),
+  tell: async (...call) => tell(...call.map((each, at) => (at === 3 ? pack(each, '/actor/tell') : each))),
+});
+
+/* A run gets its values in the form that workflows use. */
+const runRequestOf = (request, { formOf }) => {
+  const pointer = '/runs/' + request.action;
+  const withForms = (part) => Object.fromEntries(Object.entries(part).map(([name, field]) => {
+    if (name === 'input' || name === 'value' || name === 'payload') return [name, formOf(field, pointer + '/' + name)];
+    return [name, (name === 'options' || name === 'signal') && isObject(field) && isPlain(field) ? withForms(field) : field];
+  }));
+  return copyOf(withForms(request), pointer);
+};
+
+const argumentOf = async (schemas, cause) => {
+  if (cause.kind !== 'message') return undefined;
+  if (!schemas && isPacked(cause.payload)) throw new InvalidValue('/', 'a value such as a Date', 'JSON, because the actor has a manifest');
+  if (!schemas) return cause.payload;
+  const [given, schema] = [cause.isOmitted ? undefined : unpack(cause.payload), own(schemas.input, cause.type)];
+  return schema ? validated(schema, given, '') : given;
+};
+
+const finishEvents = async (events, schemas, pointer) => {
+  for (const event of events)
+    event.payload = pack((await validated(schemas[event.type], event.payload, pointer + event.type)) ?? null, pointer + event.type);
+};
+
+const execute = async (actor, schemas, given, ctx, reader) => {
+  const values = schemas ? RICH_VALUES : JSON_VALUES;
+  const input = isPacked(given.state) ? { ...given, state: values.unpack(given.state) } : given;
   const { key, cause } = input;
   if (cause.kind === 'describe' || cause.kind === 'convert' || cause.kind === 'adopt') return inspect(actor, schemas !== undefined, input);
   const reminderOf = (name) => own(actor.reminders, name) ?? (schemas && own(actor.reminders, String(name).split('.')[0]));
   if (cause.kind === 'reminder' && !cause.isOptional && typeof reminderOf(cause.name) !== 'function') return stoppedBy({ hasNoHandler: true });
   const stateVersion = stateVersionOf(actor);
   if (isTooNew(input, stateVersion, schemas !== undefined)) return stoppedBy({ isStateTooNew: true });
-  let argument = schemas && cause.isOmitted ? undefined : cause.payload;
-  const schema = cause.kind === 'message' ? own(schemas?.input, cause.type) : undefined;
+  let argument, identity;
   try {
-    if (schema) argument = await validated(schema, argument, '');
+    argument = await argumentOf(schemas, cause);
+    if (cause.identity !== undefined || cause.kind === 'connection') identity = await identityOf(schemas, cause);
   } catch (thrown) {
     if (thrown instanceof InvalidValue) return stoppedBy({ input: thrown.mismatch });
     throw thrown;
@@ -145,27 +179,32 @@ const execute = async (actor, schemas, input, ctx, reader) => {
   });
   const ask = (request) => {
     checkOpen();
-    (wanted.runs ??= []).push(copyOf(request, '/runs/' + request.action));
+    (wanted.runs ??= []).push(runRequestOf(request, values));
   };
+  const stored = (value, pointer) => copyOf(values.pack(value, pointer), pointer);
+  const connection = cause.kind === 'connection' ? { ...cause.connection, identity, ...(cause.reason && { reason: cause.reason }) } : undefined;
+  const opened = cause.name === 'onConnect' ? connection : undefined;
   const context = Object.freeze({
     ...capabilities,
     ...(input.reads && { log: withoutRepeats(ctx.log, reader) }),
+    ...(schemas && capabilities.actor && { actor: withRichCalls(capabilities.actor) }),
+    ...(schemas && { identity, connectionId: connection?.id ?? cause.connectionId, connections: connectionsOf(schemas, opened, wanted, { read, track, checkOpen }) }),
     key,
     remind: (name, time, payload = null) => {
       assertCurrent();
       if (schemas && !reminderOf(name)) throw new InvalidValue('/reminders', String(name), 'a name that has a handler in reminders');
       const when = reminderTime(time);
       if (schemas) checkReminder(name, when);
-      wanted.reminders.push({ name, ...when, payload: unshared(payload), ...(typeof reminderOf(name) !== 'function' && { isOptional: true }) });
+      wanted.reminders.push({ name, ...when, payload: unshared(values.pack(payload, '/reminders/payload')), ...(typeof reminderOf(name) !== 'function' && { isOptional: true }) });
     },
     cancelReminder: (name) => { assertCurrent(); wanted.reminders.push({ name, cancel: true }); },
     passivate: () => { assertCurrent(); wanted.passivate = true; },
     erase: () => { assertCurrent(); wanted.erase = true; },
-    storage: storageOf(read, writes, checkOpen, track),
+    storage: storageOf(read, writes, checkOpen, track, values),
     publish: (type, payload) => {
       checkOpen();
       if (schemas && !own(schemas.events, type)) throw new InvalidValue('/events', String(type), 'a type that is declared in events');
-      (wanted.events ??= []).push({ type, payload: schemas && payload === undefined ? undefined : copyOf((characters ??= splitCharacters()).join(payload, [type]), '/events/' + type) });
+      (wanted.events ??= []).push({ type, payload: schemas && payload === undefined ? undefined : values.unpack(stored((characters ??= splitCharacters()).join(payload, [type]), '/events/' + type)) });
     },
     lastEvent: () => {
       const published = wanted.events?.length ?? 0;
@@ -174,18 +213,23 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     runs: runsOf(ask),
     send: (to, key, type, payload) => {
       checkOpen();
-      (wanted.messages ??= []).push({ kind: isObject(to) ? to.kind : to, key, type, payload: payload === undefined ? undefined : copyOf(payload, '/messages/' + type) });
+      (wanted.messages ??= []).push({ kind: isObject(to) ? to.kind : to, key, type, payload: payload === undefined ? undefined : stored(payload, '/messages/' + type) });
     },
   });
-  const stateBefore = cause.isReadOnly ? JSON.stringify(state) : undefined;
+  const reportsChange = cause.isReadOnly || connection !== undefined;
+  const stateBefore = reportsChange ? JSON.stringify(values.pack(state, '/state')) : undefined;
+  const acceptedIdentity = opened && pack(unshared(identity), '/identity');
   let reply = null;
   try {
     if (cause.kind === 'message') {
       const receive = own(actor.receive, cause.type);
       if (typeof receive !== 'function') throw new Error('the actor has no handler for ' + cause.type);
       reply = await receive.call(actor.receive, state, argument, context);
+    } else if (connection) {
+      if (schemas) await actor[cause.name]?.(state, connection, context);
     } else {
-      const { name, sequence, dueAtMs, payload } = cause;
+      const { name, sequence, dueAtMs } = cause;
+      const payload = values.unpack(cause.payload);
       const fire = reminderOf(name);
       if (typeof fire === 'function') await fire.call(actor.reminders, state, { name, sequence, dueAtMs, payload }, context);
       else warnIfGranted(context, 'a reminder has no handler', { name });
@@ -196,12 +240,14 @@ const execute = async (actor, schemas, input, ctx, reader) => {
   if (reading > 0) throw new Error('the handler returned before a storage read had finished: await every read');
   const incomplete = characters?.takeAbandoned(true)[0]?.path;
   if (incomplete !== undefined) throw new InvalidValue('/events/' + incomplete, 'half of a character', 'the other half in the next event of the same turn');
-  if (schemas && wanted.events) for (const event of wanted.events)
-    event.payload = (await validated(schemas.events[event.type], event.payload, '/events/' + event.type)) ?? null;
+  if (schemas && wanted.events) await finishEvents(wanted.events, schemas.events, '/events/');
+  if (wanted.transient) await finishEvents(wanted.transient, schemas.transientEvents, '/transientEvents/');
   if (writes.size > 0) wanted.writes = Array.from(writes, ([key, value]) => ({ key, value }));
-  if (cause.isReadOnly) wanted.isStateChanged = JSON.stringify(state) !== stateBefore;
+  if (schemas && actor.summary && !cause.isReadOnly && !wanted.erase) wanted.summary = summaryOf(actor, state, key);
+  const packedState = values.pack(state, '/state');
+  if (reportsChange) wanted.isStateChanged = JSON.stringify(packedState) !== stateBefore;
   if (fields) wanted.fields = fields;
-  return { reply: reply === undefined ? null : reply, state, stateVersion, ...wanted };
+  return { reply: (opened ? acceptedIdentity : values.pack(reply, '/reply')) ?? null, state: packedState, stateVersion, ...wanted };
 };
 ${GUEST_SPLIT_CHARACTERS}
 `;

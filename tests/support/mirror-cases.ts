@@ -40,16 +40,35 @@ export const MIRROR_CASES: readonly (readonly [string, (call: Calls) => Promise<
       class Point {
         x = 1;
       }
-      for (const input of [
-        new Date(),
-        new Point(),
-        new Map(),
-        Number.NaN,
-        1n,
-        [{ at: new Date() }],
-      ])
+      for (const input of [new Point(), Number.NaN, [{ at: /x/ }], new Map([['at', new Point()]])])
         await expectError(call.see(input as never), 'ARGUMENT_INVALID', 'payload');
       expect(await call.seen()).toEqual([]);
+    },
+  ],
+  [
+    'takes, stores and returns the values that workflows do',
+    async (call) => {
+      const error = Object.assign(new RangeError('too far'), { code: 'FAR' });
+      const bytes = new Uint8Array([1, 255]);
+      const rich = {
+        at: new Date(5),
+        byName: new Map([['a', new Set([1n])]]),
+        bytes,
+        buffer: bytes.buffer,
+        error,
+      };
+      // JSON that resembles an encoded value stays as it is, alone and beside a rich value.
+      const alike = { $skein: 'Date', value: '2027-01-01T00:00:00.000Z' };
+      const whole = { $skein: 'Value', value: alike };
+      for (const value of [rich, new Date(7), alike, whole, [alike, 1n]]) {
+        expect(await call.hold(value)).toEqual(value);
+        expect(await call.held()).toEqual({
+          state: value,
+          storage: value,
+          range: [['held', value]],
+        });
+      }
+      await expectError(call.hold([new Date(), Number.NaN]), 'INPUT_INVALID', 'a finite number');
     },
   ],
   [

@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { ActorDetailView, SkeinClient } from 'skein/client';
 import { PauseButton, type RepairProps, StateEditor, WorkButtons } from './actor-repairs.tsx';
-import { actorsLink } from './actors-page.tsx';
+import { actorsLink, labelsIn } from './actors-page.tsx';
 import { StaleNotice } from './components.tsx';
 import { FailedTurns } from './failed-turns.tsx';
 import { RecentTurns } from './recent-turns.tsx';
@@ -88,6 +88,23 @@ function Mailbox({ queued, mailbox = [] }: Pick<ActorDetailView, 'queued' | 'mai
   );
 }
 
+function Connections({ connections }: Pick<ActorDetailView, 'connections'>) {
+  if (!connections) return null;
+  return (
+    <section class="card" aria-label="connections">
+      <h2>{countOf(connections.length, 'connection')}</h2>
+      <ul class="plain lines">
+        {connections.map(({ id, identity, connectedAt }) => (
+          <li key={id}>
+            <strong class="verbatim">{id}</strong> opened {ago(connectedAt)}
+            <Payload value={identity} />
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
+
 export function ActorPage(props: {
   client: SkeinClient;
   kind: string;
@@ -134,6 +151,12 @@ export function ActorPage(props: {
           <dd>{actor.storageBytes.toLocaleString()} bytes</dd>
           <dt>Latest event</dt>
           <dd>{actor.lastEvent || 'none'}</dd>
+          {actor.summary && (
+            <>
+              <dt>Summary</dt>
+              <dd class="breaks">{labelsIn(actor.summary).join(', ')}</dd>
+            </>
+          )}
         </dl>
         {mayAct && <PauseButton {...repair} />}
       </section>
@@ -145,6 +168,7 @@ export function ActorPage(props: {
         setFollowing={setFollowing}
       />
       <Mailbox {...actor} />
+      <Connections {...actor} />
       <section class="card" aria-label="state">
         <h2>State{actor.stateVersion !== null && `, version ${actor.stateVersion}`}</h2>
         {actor.state === null && <p class="dim">This actor has stored no state.</p>}
@@ -153,7 +177,9 @@ export function ActorPage(props: {
       </section>
       <Reminders {...repair} />
       {actor.isTruncated && (
-        <p class="dim">Only the first 1,000 reminders and failed messages are listed.</p>
+        <p class="dim">
+          Only the first 1,000 reminders, failed messages and connections are listed.
+        </p>
       )}
     </>
   );

@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { ActorTypeView, SkeinClient } from 'skein/client';
 import { StaleNotice, TableHead } from './components.tsx';
+import { LabelFilter, withAnother } from './run-filters.tsx';
 import { useQuery } from './session.ts';
 
 const EVERY_MS = 2_000;
@@ -18,6 +19,9 @@ const LOAD_COLUMNS = [
 /** Returns the console's link to a type, or to a part of it such as `key/ada`. */
 export const actorsLink = (...parts: readonly string[]): string =>
   ['#/actors', ...parts.map(encodeURIComponent)].join('/');
+
+export const labelsIn = (summary: Readonly<Record<string, string>> = {}): readonly string[] =>
+  Object.entries(summary).map((pair) => pair.join('='));
 
 function TypeRow({ type }: { type: ActorTypeView }) {
   const { kind, hasTenants, active, load, overloaded } = type;
@@ -86,24 +90,36 @@ export function ActorTypesPage({ client }: { client: SkeinClient }) {
   );
 }
 
+function whyEmpty(prefix: string, labels: readonly string[], next: string | null): string {
+  if (next !== null) return 'No actor has matched so far. The search continues on the next page.';
+  if (labels.length > 0) return 'No actors match.';
+  return prefix ? 'No keys match.' : 'No actor has stored anything yet.';
+}
+
 /** The prefix is part of the URL, so that a search can be linked. */
 export function ActorListPage(props: { client: SkeinClient; kind: string; prefix: string }) {
   const { client, kind } = props;
   const [prefix, setPrefix] = useState(props.prefix);
+  const [labels, setLabels] = useState<readonly string[]>([]);
   /** The last key of each earlier page. */
   const [earlier, setEarlier] = useState<readonly string[]>([]);
   const after = earlier.at(-1);
   const query = useQuery(
-    () => client.storedActors(kind, { prefix, limit: PAGE, ...(after ? { after } : {}) }),
+    () => client.storedActors(kind, { prefix, labels, limit: PAGE, ...(after ? { after } : {}) }),
     EVERY_MS,
-    [prefix, after],
+    [prefix, labels, after],
   );
   const search = (text: string): void => {
     history.replaceState(null, '', text ? actorsLink(kind, 'prefix', text) : actorsLink(kind));
     setPrefix(text);
     setEarlier([]);
   };
+  const filter = (chosen: readonly string[]): void => {
+    setLabels(chosen);
+    setEarlier([]);
+  };
   const { actors = [], next = null } = query.value ?? {};
+  const hasSummaries = labels.length > 0 || actors.some(({ summary }) => summary);
   return (
     <>
       <StaleNotice seen={query} />
@@ -122,17 +138,33 @@ export function ActorListPage(props: { client: SkeinClient; kind: string; prefix
             onInput={(event) => search(event.currentTarget.value.toWellFormed())}
           />
         </div>
+        {hasSummaries && <LabelFilter labels={labels} onChange={filter} />}
         {actors.length > 0 && (
           <table>
-            <TableHead columns={['Key', 'Status', 'Node']} />
+            <TableHead columns={['Key', ...(hasSummaries ? ['Summary'] : []), 'Status', 'Node']} />
             <tbody>
-              {actors.map(({ key, isActive, node }) => (
+              {actors.map(({ key, isActive, node, summary }) => (
                 <tr key={key}>
                   <td>
                     <a class="verbatim" href={actorsLink(kind, 'key', key)}>
                       {key}
                     </a>
                   </td>
+                  {hasSummaries && (
+                    <td>
+                      {labelsIn(summary).map((label) => (
+                        <button
+                          key={label}
+                          type="button"
+                          class="tag"
+                          title="Filter by this label"
+                          onClick={() => filter(withAnother(labels, label))}
+                        >
+                          {label}
+                        </button>
+                      ))}
+                    </td>
+                  )}
                   <td class={isActive ? '' : 'dim'}>{isActive ? 'active' : 'inactive'}</td>
                   <td class="dim">{node}</td>
                 </tr>
@@ -140,9 +172,7 @@ export function ActorListPage(props: { client: SkeinClient; kind: string; prefix
             </tbody>
           </table>
         )}
-        {query.value && actors.length === 0 && (
-          <p class="none">{prefix ? 'No keys match.' : 'No actor has stored anything yet.'}</p>
-        )}
+        {query.value && actors.length === 0 && <p class="none">{whyEmpty(prefix, labels, next)}</p>}
       </section>
       {(after !== undefined || next !== null) && (
         <p class="row">

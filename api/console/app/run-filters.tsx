@@ -95,9 +95,12 @@ export const matchingCounts = (
 ): Readonly<Partial<Record<ShownState, number>>> =>
   Object.fromEntries((chosenStates(parameters) ?? STATES).map((state) => [state, states[state]]));
 
+export const withAnother = (labels: readonly string[], label: string): readonly string[] =>
+  [...new Set([...labels, label])].slice(-LABELS_MAX);
+
 /** Returns the change that adds a label to the filter. */
 export const withLabel = (parameters: URLSearchParams, label: string): ParameterValues => ({
-  label: [...new Set([...parameters.getAll('label'), label])].slice(-LABELS_MAX),
+  label: withAnother(parameters.getAll('label'), label),
 });
 
 interface FilterProps {
@@ -169,16 +172,21 @@ function TimeFilter({ parameters, change }: FilterProps) {
   );
 }
 
-function LabelFilter({ parameters, change }: FilterProps) {
+export function LabelFilter({
+  labels,
+  onChange,
+}: {
+  labels: readonly string[];
+  onChange: (labels: readonly string[]) => void;
+}) {
   const [text, setText] = useState('');
   const [problem, setProblem] = useState<string | undefined>();
-  const labels = parameters.getAll('label');
   const add = (event: Event): void => {
     event.preventDefault();
     const [, name, value] = /^\s*([^=\s][^=]*?)\s*=\s*(.*?)\s*$/.exec(text) ?? [];
     setProblem(name ? undefined : 'Write a label as name=value, such as team=billing.');
     if (!name) return;
-    change(withLabel(parameters, `${name}=${value}`));
+    onChange(withAnother(labels, `${name}=${value}`));
     setText('');
   };
   return (
@@ -197,7 +205,7 @@ function LabelFilter({ parameters, change }: FilterProps) {
           type="button"
           class="tag"
           aria-label={`Remove the filter ${label}`}
-          onClick={() => change({ label: labels.filter((each) => each !== label) })}
+          onClick={() => onChange(labels.filter((each) => each !== label))}
         >
           {label} ✕
         </button>
@@ -292,7 +300,7 @@ export function RunFilters({
         )}
         <TimeFilter parameters={parameters} change={change} />
         <VersionFilter client={client} parameters={parameters} change={change} />
-        <LabelFilter parameters={parameters} change={change} />
+        <LabelFilter labels={parameters.getAll('label')} onChange={(label) => change({ label })} />
       </div>
       <div class="row states">
         {stateButton('', counts?.runs)}

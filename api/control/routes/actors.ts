@@ -9,12 +9,13 @@ import {
 } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { actorsOfGroup, anyNode, oneNode } from '../group-queries.ts';
-import { ACTOR_CALLS_PATH } from '../protocol.ts';
+import { ACTOR_CALLS_PATH, CONNECTIONS_PATH } from '../protocol.ts';
 import { ApiCall, after, closed, get, post, type Route, text, viewer } from './route.ts';
 
 const ActorSearch = closed({
   ...viewer,
   kind: text(),
+  labels: Type.Optional(Type.Array(Type.String({ pattern: '^[^=]+=' }), { maxItems: 8 })),
   prefix: Type.Optional(Type.String()),
   after: Type.Optional(Type.String()),
   limit: Type.Optional(Type.Integer({ minimum: 1, maximum: LIMITS.actorsPerPage })),
@@ -61,6 +62,7 @@ const EventPoll = closed({
   kind: text(),
   key: text(),
   after: Type.Optional(after),
+  since: Type.Optional(Type.Integer({ minimum: 0 })),
   waitMs: Type.Integer({ minimum: 0, maximum: 60_000 }),
 });
 const CorrelationIdSchema = Type.Unsafe<CorrelationId>({
@@ -69,6 +71,13 @@ const CorrelationIdSchema = Type.Unsafe<CorrelationId>({
 });
 const count = Type.Integer({ minimum: 0 });
 const SubscriptionReport = closed({ gateway: text(64), open: count, slow: count, refused: count });
+const GatewayReport = closed({
+  gateway: text(64),
+  lastSocket: count,
+  actors: Type.Array(
+    closed({ kind: text(), key: text(), open: Type.Array(count), left: Type.Array(count) }),
+  ),
+});
 
 /** The field is optional only because the released type of a node lacks it. */
 function activityOf({ actorActivity }: SkeinNode): NonNullable<SkeinNode['actorActivity']> {
@@ -107,6 +116,10 @@ export const ACTOR_ROUTES: readonly Route[] = [
   ),
   post('/v1/actor-events', EventPoll, {
     node: ({ gateway }, { body }) => gateway.poll(body),
+    group: oneNode,
+  }),
+  post(CONNECTIONS_PATH, GatewayReport, {
+    node: async ({ gateway }, { body }) => success(await gateway.reportConnections(body)),
     group: oneNode,
   }),
   post('/v1/subscriptions', SubscriptionReport, {

@@ -4,6 +4,8 @@ import type { FieldRange } from '../../../store/index.ts';
 export const FIELD = {
   /** The size of the actor's storage and reminders, in bytes. */
   size: 'c',
+  /** A prefix, followed by the name of a connection. */
+  connection: 'd:',
   /** A prefix, followed by the event's sequence. */
   event: 'e:',
   /** Which events are stored. */

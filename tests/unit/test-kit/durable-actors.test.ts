@@ -205,7 +205,7 @@ it('reports where an initial state is not JSON', async () => {
   const cycle: Record<string, unknown> = {};
   Object.assign(cycle, { left: cycle, right: cycle });
   for (const [value, found] of [
-    [new Date(0), 'Date'],
+    [/x/, 'RegExp'],
     [cycle, 'cycle'],
   ] as const) {
     const actor = await testActor({ actor: { ...cart, state: () => ({ value }) } });

@@ -1,0 +1,27 @@
+/** Converts the values that a client exchanges with actors. */
+import { packValue, unpackValue } from '../../contracts/values/actor-values.ts';
+import { UnsupportedValueError } from '../../contracts/values/rich-values.ts';
+import { invalidArgument, requestBody } from './http-error.ts';
+
+export { unpackValue };
+
+/** Returns the JSON of a request whose `payload` and `identity` may be any values of actors. Throws ARGUMENT_INVALID. */
+export function actorRequestBody(fields: Readonly<Record<string, unknown>>): string {
+  const [payload, identity] = ['payload', 'identity'].map((name) => packed(name, fields[name]));
+  // An instance of any other class would arrive as a plain object, although the parameter has its type.
+  return requestBody({ ...fields, payload, identity }, { isExact: true });
+}
+
+function packed(name: string, value: unknown): unknown {
+  try {
+    return packValue(value);
+  } catch (thrown) {
+    if (!(thrown instanceof UnsupportedValueError)) throw thrown;
+    throw invalidArgument(`${name}${thrown.pointer}`, thrown.found, 'plain data');
+  }
+}
+
+export const unpackEvent = <Event extends { readonly payload: unknown }>(event: Event): Event => ({
+  ...event,
+  payload: unpackValue(event.payload),
+});

@@ -1,0 +1,40 @@
+/** The messages that a connection adds to those of a subscription. See docs/reference/http.md#connections. */
+import type { ProblemFields, SubscriptionMessage } from '../protocol.ts';
+
+/** The largest message of a client. A call by HTTP has the same limit. */
+export const CALL_FRAME_BYTES = 4 * 1024 * 1024;
+
+/** The status with which a client closes a socket whose connection it will resume. */
+export const RESUMING = 4_000;
+
+/** A call. Its answer has the same `id`. */
+export interface CallFrame {
+  readonly id: number;
+  readonly type: string;
+  readonly payload?: unknown;
+  readonly idempotencyKey?: string;
+  readonly timeoutMs?: number;
+}
+
+export type CallAnswer =
+  | { readonly id: number; readonly reply: unknown }
+  | {
+      readonly id: number;
+      readonly problem: ProblemFields & { readonly correlationId?: string | undefined };
+    };
+
+/** The first message, which takes the place of a subscription's first heartbeat. */
+export interface ConnectionOpened {
+  readonly connection: string;
+  readonly after: number;
+  readonly since: number;
+}
+
+export interface TransientFrame {
+  readonly position: number;
+  readonly type: string;
+  readonly payload: unknown;
+  readonly atMs: number;
+}
+
+export type ConnectionFrame = SubscriptionMessage | ConnectionOpened | TransientFrame | CallAnswer;

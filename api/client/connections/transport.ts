@@ -1,0 +1,32 @@
+/** What a connection needs of its surroundings. A browser has WebSockets and real time, and the simulator has its own. */
+
+/** Where a socket resumes. Without `after` and `since` it starts at the opening of the connection. */
+export interface SocketQuery {
+  readonly connection: string;
+  readonly after: number | undefined;
+  readonly since: number | undefined;
+}
+
+export interface SocketListener {
+  readonly onMessage: (text: string) => void;
+  /** Called once, unless the client has closed the socket. A `SkeinHttpError` is a refusal, and any other error may pass. */
+  readonly onClose: (error: Error) => void;
+}
+
+export interface ClientSocket {
+  readonly send: (text: string) => void;
+  /** With `isResuming`, the actor keeps the connection for a few seconds. */
+  readonly close: (isResuming: boolean) => void;
+}
+
+export interface ConnectionTransport {
+  readonly open: (query: SocketQuery, listener: SocketListener) => ClientSocket;
+  /** Prepares the next socket after the last has failed, such as with another node or a fresh token. Throws if none can help. */
+  readonly recover: (error: Error, hasOpened: boolean) => void;
+  /** Calls `act` after a delay, and returns a function that cancels this. */
+  readonly after: (delayMs: number, act: () => void) => () => void;
+  readonly nowMs: () => number;
+  readonly backoffMs: (failures: number) => number;
+  /** Returns 32 random hexadecimal digits. */
+  readonly randomId: () => string;
+}

@@ -1,0 +1,99 @@
+/** Turns a subscription into a connection: the actor learns of it, and its socket carries calls and transient events too. */
+import { hash } from 'node:crypto';
+import { type ActorMessage, moduleKey } from '../../../actors/index.ts';
+import {
+  canonicalJson,
+  connectionEnded,
+  type Failure,
+  type OpenedConnection,
+  type Result,
+} from '../../../contracts/index.ts';
+import type { Caller } from '../api-keys.ts';
+import {
+  type CallAttempt,
+  type CallSocket,
+  ConnectionCalls,
+  type ConnectionCallsParts,
+} from './connection-calls.ts';
+import type { HeldSockets } from './held-sockets.ts';
+
+/** What a client asks for. */
+export interface ConnectionTarget {
+  readonly kind: string;
+  readonly key: string;
+  readonly after: number | undefined;
+  /** The client's secret, with which it resumes the connection on another socket. */
+  readonly connection: string;
+  /** Set by a client that resumes: the position of its last transient event. */
+  readonly since: number | undefined;
+}
+
+/** The message that opens a connection, or one of its calls. */
+export type ConnectionMessage = Partial<CallAttempt> &
+  Pick<ActorMessage, 'type' | 'opening' | 'connectionId'>;
+
+export interface ConnectionRequest {
+  readonly caller: Caller;
+  readonly target: ConnectionTarget;
+  readonly socket: CallSocket;
+  /** Sends a message to the actor, after the checks that a call by HTTP gets. */
+  readonly ask: (
+    message: ConnectionMessage,
+  ) => Promise<Result<unknown> & { readonly correlationId?: string }>;
+}
+
+/** The delivery of events to a connection. */
+export interface ConnectionDelivery extends Pick<ConnectionCallsParts, 'awaitReader' | 'end'> {
+  /** Resolves when the connection has ended, with the reason if there is one. */
+  readonly run: (start: {
+    readonly id: string;
+    readonly after: number | undefined;
+    readonly since: number;
+  }) => Promise<Failure | undefined>;
+}
+
+const NAME_LENGTH = 16;
+const NONCE_LENGTH = 8;
+const hashOf = (text: string, length: number): string =>
+  hash('sha256', text, 'base64url').slice(0, length);
+
+/** Serves a connection until its socket ends, and returns the failure that has ended it, if one has. */
+export async function serveConnection(
+  { caller, target, socket, ask }: ConnectionRequest,
+  delivery: ConnectionDelivery,
+  sockets: HeldSockets,
+  ports: ConnectionCallsParts['ports'],
+): Promise<Failure | undefined> {
+  const { kind, key } = target;
+  const held = sockets.hold({ kind, key: moduleKey(caller.tenant, key) });
+  // Other clients may learn the ID, but cannot derive the secret. Another identity cannot use it.
+  const name = hashOf(
+    canonicalJson([target.connection, caller.scope?.identity ?? null]),
+    NAME_LENGTH,
+  );
+  const nonce = hashOf(`${held.gateway} ${held.socket}`, NONCE_LENGTH);
+  const opening = { id: `${name}.${nonce}`, gateway: held.gateway, socket: held.socket };
+  let isClosedByActor = false;
+  try {
+    const opened = await ask({ type: 'onConnect', opening });
+    if (!opened.ok) return opened;
+    const { id, ...start } = opened.value as OpenedConnection;
+    held.onEnded((reason) => delivery.end(connectionEnded(`${kind}/${key}`, reason)));
+    const { awaitReader, end } = delivery;
+    const call = (attempt: CallAttempt) => ask({ ...attempt, connectionId: id });
+    const calls = new ConnectionCalls({ socket, ports, awaitReader, end, ask: call });
+    // A client that resumes without a sequence wants only new events, because the first ones may have expired.
+    const after = target.after ?? (target.since === undefined ? start.after : undefined);
+    const failed = await delivery.run({
+      id,
+      after,
+      since: Math.max(start.since, target.since ?? 0),
+    });
+    isClosedByActor = failed?.error.code === 'CONNECTION_CLOSED' && !failed.error.retryable;
+    const finished = calls.finish();
+    if (socket.hasLeft()) await finished;
+    return failed;
+  } finally {
+    held.release(socket.hasLeft() || isClosedByActor);
+  }
+}
