@@ -295,6 +295,8 @@ export const LIMITS = {
   recentEventBytes: 8 * MIB,
   /** The different sets of paths in `match` with which the runs of a tenant wait for one event name. */
   eventMatchShapes: 32,
+  /** The open waits of a tenant's runs for events. They must leave a part of `tenantTriggerBytes` for the events that end them. */
+  tenantEventWaits: 150_000,
   /** The events of workflows and actors in one chain, where each is caused by the one before. */
   eventChain: 100,
   /** The body of a webhook request. GitHub sends up to 25 MB. */

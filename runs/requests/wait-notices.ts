@@ -13,15 +13,16 @@ const ENDED: ReadonlySet<string> = new Set(['RUN_NOT_FOUND', 'RUN_CONFLICT']);
 
 /** Fails if the notice must be sent again. The waits of a run that has ended are released. */
 export async function deliverWaitNotice(
-  { run, epoch, step, sender: { tenant } }: WaitNotice,
+  { run, epoch, step, traceparent, sender: { tenant } }: WaitNotice,
   { deliver, release }: WaitNoticeParts,
 ): Promise<Result<void>> {
   const idempotencyKey = `${run}/${epoch}/${step}`;
   const envelope = { tenant, run, by: NOTICE_SENDER, idempotencyKey };
+  const callerTrace = traceparent === undefined ? undefined : { traceparent };
   const sent = await deliver(
     step === undefined
       ? { ...envelope, action: 'find' }
-      : { ...envelope, action: 'signal', signal: { name: noticeSignal(step) } },
+      : { ...envelope, action: 'signal', signal: { name: noticeSignal(step), callerTrace } },
   );
   if (!sent.ok && !ENDED.has(sent.error.code)) return sent;
   // A request for a run that has continued as new reaches its continuation.

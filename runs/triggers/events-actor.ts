@@ -285,6 +285,7 @@ class Events {
       labels: Object.entries(labelsOf(event)).map((label) => label.join('=')),
       droppedBy: runs.length === 0 ? webhook : undefined,
       omittedBytes: outline?.bytes,
+      traceparent: event.callerTrace?.traceparent,
     };
     const payload = ((outline ?? event).payload ?? null) as Json;
     return withMatcher(this.#state, this.#ctx, parts, (matcher) => matcher.offer(head, payload));
@@ -469,6 +470,7 @@ export const eventsActor = (parts: TriggerParts) =>
       isAwaited: (state, name: string, ctx) =>
         state.waits !== undefined &&
         withMatcher(state, ctx, parts, (matcher) => matcher.isAwaited(name)),
+      recentBytes: (state, _none: null) => state.waits?.recentBytes ?? 0,
       eraseKept: (state, erased: KeptErasure, ctx) =>
         state.waits !== undefined &&
         withMatcher(state, ctx, parts, (matcher) => matcher.erase(erased)),

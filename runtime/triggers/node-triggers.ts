@@ -108,7 +108,7 @@ export class NodeTriggers {
 
   /** Returns the size of a tenant's schedules and waiting events. Rejects if they are unavailable. */
   async bytesOf(tenant: string): Promise<number> {
-    return (await this.events.actor.bytesOf(tenant)) + (await this.schedules.actor.bytesOf(tenant));
+    return (await this.events.bytesOf(tenant)) + (await this.schedules.actor.bytesOf(tenant));
   }
 
   answer(request: TriggerRequest): Promise<Result<unknown>> {

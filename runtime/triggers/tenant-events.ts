@@ -187,6 +187,13 @@ export class TenantEvents {
       hasMore = await this.actor.ask(tenant, 'eraseKept', erased);
   }
 
+  /** Returns the size of what a tenant stores here. Skein keeps the recent events unasked, so they count against no quota. */
+  async bytesOf(tenant: string): Promise<number> {
+    const stored = await this.actor.bytesOf(tenant);
+    if (stored === 0 || refuseBeforeUpgrade('event', this.#parts.format?.())) return stored;
+    return Math.max(0, stored - (await this.actor.ask(tenant, 'recentBytes', null)));
+  }
+
   /** Returns whether a run waits for events with this name, or has lately done so. */
   async isAwaited(tenant: string, name: string): Promise<boolean> {
     if (refuseBeforeUpgrade('event', this.#parts.format?.())) return false;

@@ -33,7 +33,7 @@ export interface MatcherParts {
   readonly storage: VirtualStorage;
   readonly nowMs: number;
   /** Sends a notice once the turn is durable. */
-  readonly notify: (notice: WaitRelease) => void;
+  readonly notify: (notice: WaitRelease, traceparent?: string) => void;
   /** Fails if the tenant has no room for this many more bytes. */
   readonly admit: (bytes: number) => Result<void>;
   /** Is told that an event which had reached nobody has reached a wait after all. */
@@ -223,7 +223,8 @@ export class EventMatcher {
     for (let left = PAGE, next = this.#nextBacklog(); next; next = this.#nextBacklog()) {
       const [key, { position, group }] = next;
       const waits = this.#waits.before(group, position, left);
-      for (const wait of waits) this.#assign(wait, position);
+      const { traceparent } = this.#events.get(position) ?? {};
+      for (const wait of waits) this.#assign(wait, position, traceparent);
       const isDone = waits.length < left;
       if (isDone) this.#parts.storage.delete(key);
       const deleted = this.#events.hold(position, waits.length - Number(isDone));
@@ -233,10 +234,10 @@ export class EventMatcher {
     }
   }
 
-  #assign(wait: RegisteredWait, position: number): void {
+  #assign(wait: RegisteredWait, position: number, traceparent: string | undefined): void {
     const { run, epoch, step } = wait;
     this.#waits.assign(wait, position);
-    this.#parts.notify({ run, epoch, step });
+    this.#parts.notify({ run, epoch, step }, traceparent);
   }
 
   #checkOwners(): void {

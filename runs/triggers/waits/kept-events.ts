@@ -24,6 +24,8 @@ export interface EventHead {
   readonly runs: readonly string[];
   /** Its labels as `NAME=VALUE`, which select it for an erasure too. */
   readonly labels: readonly string[];
+  /** The trace of its publisher. */
+  readonly traceparent?: string | undefined;
   /** The webhook that has logged its delivery as dropped. */
   readonly droppedBy?: string | undefined;
   /** Set if the stored payload is only an outline. */

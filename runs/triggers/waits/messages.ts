@@ -54,6 +54,8 @@ export interface KeptErasure {
 /** A message in the events actor's outbox. With `step`, that wait has its event. Without, the run may have ended unnoticed. */
 export interface WaitNotice extends WaitRelease {
   readonly isWaitNotice: true;
+  /** The trace of the event's publisher, to which the run's trace gets a link. */
+  readonly traceparent?: string;
   /** The erasure of a tenant finds the message by this. */
   readonly sender: { readonly tenant: TenantId };
 }

@@ -22,7 +22,7 @@ export class Draws {
       'call',
       ...this.some(['sleep', 'signal', 'child', 'parallel'] as const),
       ...this.some(this.some(['mail', 'patch', 'abort', 'timeout'] as const)),
-      ...this.some(['credit', 'spawn'] as const),
+      ...this.some(['credit', 'spawn', 'listen'] as const),
     ];
   }
 
@@ -88,6 +88,7 @@ export class Draws {
     const kind = this.pick(this.#steps);
     if (kind === 'signal' || kind === 'mail' || kind === 'patch') return { kind };
     if (kind === 'credit' || kind === 'spawn' || kind === 'book') return { kind };
+    if (kind === 'listen') return { kind, isEarly: this.chance(0.5) };
     if (kind === 'abort' || kind === 'timeout') return { kind, ms: this.pick([10, 500, 3_000]) };
     if (kind === 'sleep') return { kind, ms: this.pick([500, 3_000, 3_000, 45_000]) };
     if (kind === 'parallel' && depth < DEPTH_MAX)

@@ -40,6 +40,8 @@ export interface Call extends Period {
   readonly balance?: number;
   /** The code has got the reply of a till. */
   readonly isBooked?: true;
+  /** The publisher of each event that the code has received. */
+  readonly heard?: readonly string[];
   /** The job for which the code has started an independent run. */
   readonly spawned?: string;
 }

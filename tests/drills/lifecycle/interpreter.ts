@@ -4,6 +4,7 @@ import type { Job, Step } from './scenario.ts';
 
 const BACKOFF = { attempts: 3, minMs: 1_500, maxMs: 4_000 };
 const SHIELD_MS = 1_500;
+const SILENCE_MS = 2_500;
 
 /** Returns a rejection handler that turns the errors with these codes or names into false. */
 const expecting =
@@ -32,6 +33,16 @@ async function spawn(ctx: WorkflowContext, path: string) {
   const id = `by-${path.replaceAll('/', '-')}`;
   await ctx.runs.start('plain', { id, key: 'a', rounds: [[{ kind: 'sleep', ms: 45_000 }]] });
   return ctx.call('record', { path, spawned: id });
+}
+
+/** The last wait finds an event only if one was published or received twice. */
+async function listen(ctx: WorkflowContext, path: string, isEarly: boolean) {
+  const next = (timeout?: number) => ctx.waitForEvent('echo', { match: { path }, timeout });
+  const early = isEarly && next();
+  await ctx.runs.publish('echo', { path, from: 'run' });
+  await ctx.actor('wallet', 'shared').echo(path);
+  const echoes = [await (early || next()), await next(), await next(SILENCE_MS)];
+  return ctx.call('record', { path, heard: echoes.flatMap((echo) => echo?.from ?? []) });
 }
 
 function addHandlers(ctx: WorkflowContext, run: string): void {
@@ -79,6 +90,8 @@ export async function interpret(ctx: WorkflowContext, job: Job, release: number)
         });
       case 'spawn':
         return spawn(ctx, path);
+      case 'listen':
+        return listen(ctx, path, step.isEarly);
       case 'patch':
         return release === 2 && ctx.patched(path) && ctx.call('record', { path });
       case 'abort':

@@ -130,6 +130,24 @@ const ignoresTenantsOfFaults = withNode(({ faults }) => ({
     },
   }),
 }));
+/** Accepts each event a second time, as a node would that gave a repeated request a new ID. */
+const publishesTwice = withNode(({ triggers }) => {
+  const { events } = triggers as NodeTriggers;
+  const publish = events.publishChecked.bind(events);
+  events.publishChecked = async (tenant, event) => {
+    await publish(tenant, { ...event, id: `${event.id}-again` });
+    return publish(tenant, event);
+  };
+  return {};
+});
+/** A wait sees only the events that follow its registration. */
+const neverLooksBack = withNode(({ triggers }) => {
+  const { actor } = (triggers as NodeTriggers).events;
+  const ask = actor.ask.bind(actor);
+  actor.ask = (tenant, type, sent) =>
+    ask(tenant, type, type === 'wait' ? { ...sent, after: Number.MAX_SAFE_INTEGER } : sent);
+  return {};
+});
 let eventIds = 0;
 
 const CHARGE: Step = { kind: 'call', tool: 'charge', ms: 2_000 };
@@ -296,6 +314,8 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
     FAIL,
     SUBSCRIBED,
   ),
+  eventsArriveOnce: bug(publishesTwice, [starting('plain', 1, { kind: 'listen', isEarly: true })]),
+  noEventIsMissed: bug(neverLooksBack, [starting('plain', 1, { kind: 'listen', isEarly: false })]),
   faultsStayInScope: bug(ignoresTenantsOfFaults, [
     {
       kind: 'break calls',

@@ -15,6 +15,8 @@ export type Step =
   | { kind: 'credit' | 'spawn' }
   /** A call of an actor that an operator may have paused. */
   | { kind: 'book' }
+  /** The run and an actor each publish an event, for which the run waits. With `isEarly`, it starts to wait before that. */
+  | { kind: 'listen'; isEarly: boolean }
   /** A call that only release 2 makes. */
   | { kind: 'patch' }
   /** A sleep that is aborted, or a child that times out. */

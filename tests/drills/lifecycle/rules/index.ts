@@ -3,6 +3,7 @@ import type { History } from '../history.ts';
 import * as actorRepairs from './actor-repairs.ts';
 import * as audit from './audit.ts';
 import * as effects from './effects.ts';
+import * as events from './events.ts';
 import * as failureEvents from './failure-events.ts';
 import * as faultScopes from './fault-scopes.ts';
 import * as flowControl from './flow-control.ts';
@@ -29,6 +30,7 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...toolLimits,
   ...signals,
   ...messages,
+  ...events,
   ...reusedIds,
   ...schedules,
   ...traces,

@@ -17,6 +17,7 @@ it('has a row for every host call, for running and logging, and for operator act
     'runs.start',
     'runs.signal',
     'runs.cancel',
+    'runs.publish',
     'tool.call',
   ];
   expect(Object.keys(ACTIONS).sort()).toEqual([...CALL_NAMES, ...others].sort());

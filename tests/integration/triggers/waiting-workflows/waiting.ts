@@ -1,0 +1,32 @@
+import { defineDurableActor } from 'skein/actor';
+import { workflow } from 'skein/workflow';
+
+export const waits = workflow('waits', (ctx, [name, match]) => ctx.waitForEvent(name, { match }));
+
+export const waitsLater = workflow('waitsLater', async (ctx, [name, match]) => {
+  await ctx.signal('go');
+  return ctx.waitForEvent(name, { match });
+});
+
+export const publishes = workflow('publishes', (ctx, args) => ctx.runs.publish(...args));
+
+export const fails = workflow('fails', async () => {
+  throw new Error('out of stock');
+});
+
+export const reports = workflow('reports', (ctx, input) => ctx.call('report', input), {
+  on: ['reported'],
+});
+
+export const loops = workflow('loops', (ctx, count) => ctx.runs.publish('again', count + 1), {
+  on: ['again'],
+});
+
+export const relay = defineDurableActor({
+  kind: 'relay',
+  methods: {
+    publish(_, calls, ctx) {
+      for (const args of calls) ctx.runs.publish(...args);
+    },
+  },
+});
