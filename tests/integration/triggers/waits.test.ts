@@ -82,10 +82,10 @@ it('a turn that fails publishes nothing', async () => {
     code: 'ARGUMENT_INVALID',
   });
   await publish([
-    ['turn', 'first'],
+    ['turn', new Date(1)],
     ['turn', 'second'],
   ]);
-  expect(await run.result()).toBe('first');
+  expect(await run.result()).toEqual(new Date(1));
 });
 
 it('a webhook delivery that reaches a wait is not dropped, even if the wait comes later', async () => {
@@ -119,22 +119,24 @@ it('a retried run and a fork wait again', async () => {
   const run = await waiting('second-chance');
   await run.cancel();
   await expect(run.result()).rejects.toMatchObject({ code: 'RUN_CANCELLED' });
-  const forked = cli('fork', run.id, '--from', 'waitForEvent-1', '--json');
   await run.retry();
-  await until('both runs wait', async () => {
-    const { stdout } = await cli('runs', '--state', 'waiting', '--workflow', 'waits', '--json');
-    return new Set(stdout.match(/run-[0-9a-f]{16}/g)).size === 2;
+  await until('it waits', async () => (await run.status()).waitsFor[0]?.kind === 'event');
+  await app.publish('second-chance', 'first');
+  expect(await run.result()).toBe('first');
+  // The command follows the fork to its end, and the fork sees only the events since its own start.
+  let forked: { code: number; stdout: string } | undefined;
+  void cli('fork', run.id, '--from', 'waitForEvent-1', '--json').then((ended) => {
+    forked = ended;
   });
-  await app.publish('second-chance', 'now');
-  expect(await run.result()).toBe('now');
-  expect(await forked).toMatchObject({ code: 0, stdout: expect.stringContaining('"now"') });
+  await until('the fork has ended', () => app.publish('second-chance', 'next').then(() => forked));
+  expect(JSON.parse(forked.stdout)).toMatchObject({ ok: true, value: 'next' });
 });
 
 it('the erasure of a run deletes the events that it has published', async () => {
   const later = await waiting('personal', {}, app, 'waitsLater');
   const publisher = await app.start('publishes', ['personal', 'erased']);
   await publisher.result();
-  expect(await cli('erase', '--run', publisher.id, '--yes')).toMatchObject({ code: 0 });
+  await app.erase({ run: publisher.id });
   await app.publish('personal', 'kept');
   await later.signal('go');
   expect(await later.result()).toBe('kept');
@@ -164,7 +166,7 @@ withNats.it(
     await using admin = await connect({ url: nodes[0].httpUrl, key: created.stdout.trim() });
     await admin.tenant('acme').configure();
     const { key } = await admin.tenant('acme').createKey('shop');
-    await using shop = await connect({ url: nodes[0].httpUrl, key, workflows });
+    const shop = await connect({ url: nodes[0].httpUrl, key, workflows });
     const ids = Array.from({ length: 12 }, (_, id) => id);
     const runs = await Promise.all(ids.map((id) => waiting('reply', { id }, shop)));
     await waiting('reply', { id: 'never' }, shop);
@@ -175,6 +177,7 @@ withNats.it(
       await cluster.start(name, options);
     }
     expect(await Promise.all(runs.map((run) => run.result()))).toEqual(ids.map((id) => ({ id })));
+    await shop.close();
     await admin.tenant('acme').delete();
     expect(await nodes[0].triggers.bytesOf('acme')).toBe(0);
   },

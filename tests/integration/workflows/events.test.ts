@@ -4,7 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { testWorkflow } from '../../../entry/testing.ts';
 
 const FILE = join(import.meta.dirname, '../../fixtures/workflows/events.ts');
-const run = (name, test) => testWorkflow(`${FILE}#${name}`, test);
+const run = (scenario, { input, ...test }) =>
+  testWorkflow(FILE, { ...test, input: { scenario, input } });
 const idempotent = (fake) => ({ effects: 'idempotent', run: fake });
 const nothing = idempotent(() => null);
 /** Returns the value of the execution without a crash, once all others have returned the same. */
