@@ -72,6 +72,7 @@ import type { DeployedLookup } from '../deployments/deployed-lookup.ts';
 import { type RegisteredCode, registeredCodeOf } from '../deployments/registered-reports.ts';
 import { type StoredActors, storedActors } from '../deployments/stored-actors.ts';
 import type { NodeOptions } from '../node-options.ts';
+import { refuseEarlyPublish } from '../triggers/run-events.ts';
 import { actorClient } from './actor-client.ts';
 import { ADDITIONS, additionIn, envelopeOf } from './actor-envelope.ts';
 import { hasNoHost, type LocatedActor, type LocateOptions, locateActor } from './actor-locator.ts';
@@ -576,9 +577,12 @@ export class NodeActors {
       if (refused) return Promise.resolve(refused);
       const early = refuseBeforeUpgrade('a value such as a Date', this.#parts.format?.());
       const ended = faultable(turn, state, ctx);
-      return early
-        ? ended.then((each) => (each.ok && hasRichValues(each.value) ? early : each))
-        : ended;
+      if (!early) return ended;
+      return ended.then((each) => {
+        if (!each.ok) return each;
+        if (hasRichValues(each.value)) return early;
+        return refuseEarlyPublish(each.value, this.#parts.format?.()) ?? each;
+      });
     };
     return durableActorType(name, guarded, options, this.#isPlainKind, this.isSharedKind);
   }

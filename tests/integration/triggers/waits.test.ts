@@ -142,6 +142,25 @@ it('the erasure of a run deletes the events that it has published', async () => 
   expect(await later.result()).toBe('kept');
 });
 
+it('a deleted tenant leaves no event to a new one with its name', FULL, async () => {
+  const open = async () => {
+    await app.tenant('acme').configure();
+    const { key } = await app.tenant('acme').createKey('shop');
+    return connect({ url: app.url, key, workflows });
+  };
+  const first = await open();
+  await waiting('never', {}, first);
+  await first.publish('reply', 'old', { id: 'one' });
+  await first.close();
+  expect((await app.tenant('acme').delete()).remains.map(({ kind }) => kind)).not.toContain(
+    'actor-type',
+  );
+  await using second = await open();
+  const run = await waiting('reply', {}, second);
+  await second.publish('reply', 'new', { id: 'one' });
+  expect(await run.result()).toBe('new');
+});
+
 it('a workflow that publishes the event that starts it comes to an end', FULL, async () => {
   const run = await waiting('skein/run.failed', { workflow: 'loops' });
   await app.publish('again', 0);
@@ -150,35 +169,27 @@ it('a workflow that publishes the event that starts it comes to an end', FULL, a
   await expect(app.run(runId).result()).rejects.toThrow('100 events that cause one another');
 });
 
-withNats.it(
-  'waits outlive the restarts of a cluster’s nodes, but not their tenant',
-  FULL,
-  async () => {
-    await using cluster = await NatsNodes.open();
-    const options = { http: { port: 0 }, control: true };
-    const names = ['a', 'b', 'c'];
-    const nodes = [];
-    for (const name of names) nodes.push(await cluster.start(name, options));
-    const created = await skeinInProcess(
-      ['keys', 'create', 'ops', '--role', 'admin'],
-      cluster.dataDir('a'),
-    );
-    await using admin = await connect({ url: nodes[0].httpUrl, key: created.stdout.trim() });
-    await admin.tenant('acme').configure();
-    const { key } = await admin.tenant('acme').createKey('shop');
-    const shop = await connect({ url: nodes[0].httpUrl, key, workflows });
-    const ids = Array.from({ length: 12 }, (_, id) => id);
-    const runs = await Promise.all(ids.map((id) => waiting('reply', { id }, shop)));
-    await waiting('reply', { id: 'never' }, shop);
-    for (const [at, name] of ['b', 'c'].entries()) {
-      const events = ids.filter((id) => id % 2 === at).map((id) => ['reply', { id }]);
-      await shop.actor('relay', name).call.publish(events);
-      await cluster.stop(name);
-      await cluster.start(name, options);
-    }
-    expect(await Promise.all(runs.map((run) => run.result()))).toEqual(ids.map((id) => ({ id })));
-    await shop.close();
-    await admin.tenant('acme').delete();
-    expect(await nodes[0].triggers.bytesOf('acme')).toBe(0);
-  },
-);
+withNats.it('waits outlive the restarts of a cluster’s nodes', FULL, async () => {
+  await using cluster = await NatsNodes.open();
+  const options = { http: { port: 0 }, control: true };
+  const names = ['a', 'b', 'c'];
+  const nodes = [];
+  for (const name of names) nodes.push(await cluster.start(name, options));
+  const created = await skeinInProcess(
+    ['keys', 'create', 'ops', '--role', 'admin'],
+    cluster.dataDir('a'),
+  );
+  await using admin = await connect({ url: nodes[0].httpUrl, key: created.stdout.trim() });
+  await admin.tenant('acme').configure();
+  const { key } = await admin.tenant('acme').createKey('shop');
+  await using shop = await connect({ url: nodes[0].httpUrl, key, workflows });
+  const ids = Array.from({ length: 12 }, (_, id) => id);
+  const runs = await Promise.all(ids.map((id) => waiting('reply', { id }, shop)));
+  for (const [at, name] of ['b', 'c'].entries()) {
+    const events = ids.filter((id) => id % 2 === at).map((id) => ['reply', { id }]);
+    await shop.actor('relay', name).call.publish(events);
+    await cluster.stop(name);
+    await cluster.start(name, options);
+  }
+  expect(await Promise.all(runs.map((run) => run.result()))).toEqual(ids.map((id) => ({ id })));
+});
