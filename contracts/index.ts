@@ -296,6 +296,7 @@ export {
   type CodeLog,
   codePositionIn,
 } from './runs/code-protocol.ts';
+export { NOTICE_SENDER, noticeSignal, stepOfNotice } from './runs/event-notices.ts';
 export {
   describeEventFilter,
   EVENT_CURSORS_MAX,

@@ -70,7 +70,6 @@ export { type ErasedRun, RunEraser } from './erasure/run-eraser.ts';
 export { FlowControl } from './flow/flow-control.ts';
 export { GATE_KIND } from './flow/gate-actor.ts';
 export { type Difference, differences, firstDifference } from './history/differences.ts';
-export { stepOfNotice } from './history/event-notices.ts';
 export type { RunEvent, RunStarted } from './history/events.ts';
 export { isTransient } from './history/events.ts';
 export type { Forked, ForkRun } from './history/fork-run.ts';

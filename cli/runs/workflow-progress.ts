@@ -8,10 +8,10 @@ import {
   describeCallWait,
   describeEventFilter,
   printable,
+  stepOfNotice,
 } from '../../contracts/index.ts';
 import { encodeValue } from '../../contracts/values/rich-values.ts';
 import type { RunEvent } from '../../runs/index.ts';
-import { stepOfNotice } from '../../runs/index.ts';
 import { dim, formatDuration, green, red } from '../shared/output.ts';
 import { truncate } from '../shared/table.ts';
 import { signalCommandLine } from './signal-hint.ts';

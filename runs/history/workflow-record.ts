@@ -2,8 +2,7 @@
  * The part of a run's state that only workflow code has: the commands that it has issued, and its
  * inputs in the one order in which it receives them.
  */
-import { FIRST_BEHAVIOUR } from '../../contracts/index.ts';
-import { stepOfNotice } from './event-notices.ts';
+import { FIRST_BEHAVIOUR, stepOfNotice } from '../../contracts/index.ts';
 import type { RunEvent, RunStarted } from './events.ts';
 import type { CommandRoute, InheritedIdentity, RecordedCommand } from './workflow-events.ts';
 import type { InputRecord, WorkflowRecord } from './workflow-state.ts';

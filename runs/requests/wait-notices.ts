@@ -1,6 +1,5 @@
 /** Delivers the notices with which a tenant's events actor wakes the runs that wait for an event. */
-import { type Result, success } from '../../contracts/index.ts';
-import { NOTICE_SENDER, noticeSignal } from '../history/event-notices.ts';
+import { NOTICE_SENDER, noticeSignal, type Result, success } from '../../contracts/index.ts';
 import type { RunEvents, WaitNotice } from '../triggers/waits/messages.ts';
 import type { RunDeliveries } from './delivery.ts';
 

@@ -12,9 +12,9 @@ import {
   type Result,
   readTraceHeaders,
   type SkillPackage,
+  stepOfNotice,
   success,
 } from '../../../contracts/index.ts';
-import { stepOfNotice } from '../../history/event-notices.ts';
 import type { RunEvent } from '../../history/events.ts';
 import type { RunRecord } from '../../history/run-record.ts';
 import { invalidAnswer, isCallbackSignal, refusalOfAnswer } from '../../workflow/callbacks.ts';

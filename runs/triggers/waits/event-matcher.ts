@@ -56,6 +56,7 @@ const EXPIRY_SLACK_MS = 60_000;
 const RECEIVERS_MAX = 64;
 const BACKLOG = 'wait/backlog/';
 
+/** Returns the state of a matcher that has neither events nor waits. */
 export const emptyMatcher = (): MatcherState => ({
   ...emptyKept(),
   waitCount: 0,
@@ -67,6 +68,7 @@ export const emptyMatcher = (): MatcherState => ({
 export const bytesOfWaits = ({ waitCount, heldBytes }: MatcherState): number =>
   waitCount * WAIT_BYTES + heldBytes;
 
+/** The events and waits of one tenant at one time. */
 export class EventMatcher {
   readonly #state: MatcherState;
   readonly #parts: MatcherParts;

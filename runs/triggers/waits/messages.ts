@@ -30,6 +30,7 @@ export interface WaitRequest extends WaitOwner, EventFilter {
   readonly untilMs?: number | undefined;
 }
 
+/** The answer to a `WaitRequest`. */
 export interface WaitAnswer {
   readonly event?: ReceivedEvent;
   /** The actor has stored the wait, and keeps it until it is released. */

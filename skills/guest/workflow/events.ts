@@ -8,9 +8,18 @@ import {
 } from '../../../contracts/runs/event-waits.ts';
 import { decodeValue, type WaitOptions } from '../../../entry/workflow.ts';
 import { nameOf, optionsObject, refuseOthers, waitOptionsOf } from './arguments.ts';
+import type { IssueOptions } from './commands.ts';
 import { demandFor } from './demand.ts';
-import type { Operations } from './operations.ts';
 import { Task } from './tasks.ts';
+
+interface Issuer {
+  readonly issue: (
+    kind: 'runs',
+    target: string,
+    input: unknown,
+    options: IssueOptions,
+  ) => Promise<unknown>;
+}
 
 const isPrimitive = (value: unknown): boolean =>
   value === null ||
@@ -38,14 +47,14 @@ function matchOf(match: unknown = {}): EventMatch {
 }
 
 export class EventWaits {
-  readonly #run: Pick<Operations, 'issue'>;
+  readonly #run: Issuer;
   /** The position of the last event that each filter has received. */
   readonly #cursors = new Map<string, number>();
   /** The positions of the latest events that have been received, by name. */
   readonly #seen = new Map<string, readonly number[]>();
   #hasWaited = false;
 
-  constructor(run: Pick<Operations, 'issue'>) {
+  constructor(run: Issuer) {
     this.#run = run;
   }
 

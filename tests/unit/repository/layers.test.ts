@@ -132,6 +132,7 @@ const DIRECT_IMPORTS = new Set([
   'skills/guest/workflow/instance.ts > contracts/values/rich-values.ts',
   'skills/guest/workflow/instance.ts > contracts/values/split-characters.ts',
   'skills/guest/workflow/patches.ts > contracts/runs/workflow-protocol.ts',
+  'skills/guest/workflow/events.ts > contracts/runs/event-waits.ts',
   // A sandbox host loads only the modules that it needs.
   'sandbox/diagnostics.ts > contracts/text/credentials.ts',
   // No node loads guest source text, so the layer's index leaves it out.

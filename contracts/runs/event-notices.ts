@@ -6,6 +6,7 @@ const PREFIX = 'skein/event-for/';
 /** The sender of such a signal in the event history. */
 export const NOTICE_SENDER = 'an event';
 
+/** Returns the name of the notice for a step. */
 export const noticeSignal = (step: string): string => PREFIX + step;
 
 /** Returns the step that a signal is a notice for, if it is one. */
