@@ -4,7 +4,6 @@
  */
 import { declarationProblem } from '../contracts/runs/declaration-problem.ts';
 import type { StandardSchema } from './actor.ts';
-import type { AnyCapabilities } from './types/capabilities.ts';
 import type { Requests, Schemas } from './types/declarations.ts';
 import type {
   IfInferred,
@@ -14,7 +13,7 @@ import type {
   ProbedName,
 } from './types/inferred-workflow.ts';
 import type { Untyped, UntypedCalls } from './types/workflow-calls.ts';
-import type { DefinedWorkflow, Workflow } from './types/workflow-definition.ts';
+import type { DefinedWorkflow, Workflow, WorkflowOptions } from './types/workflow-definition.ts';
 
 export type { ActorFailingEvent, RunFailedEvent } from '../contracts/tenants/failure-events.ts';
 export {
@@ -24,11 +23,12 @@ export {
 } from '../contracts/values/rich-values.ts';
 export type { RunAddress, StartOptions } from './skill.ts';
 export type { Capabilities } from './types/capabilities.ts';
-export type { Declarations, RequestSchemas } from './types/declarations.ts';
+export type { AnySchema, Declarations, RequestSchemas } from './types/declarations.ts';
 export type { Tool, ToolContext, Tools } from './types/tools.ts';
 export type { TypedContext, TypedRuns } from './types/typed-context.ts';
-export type { ActorCalls, CallOptions, Duration, Effects } from './types/workflow-calls.ts';
+export type { CallOptions, Duration, Effects } from './types/workflow-calls.ts';
 export type {
+  ActorCalls,
   Callback,
   CallbackAnswer,
   HandlerOptions,
@@ -40,8 +40,9 @@ export type { DefinedWorkflow, Workflow, WorkflowOptions } from './types/workflo
 export type { EventMatch, EventWaitOptions, PublishOptions } from './types/workflow-events.ts';
 
 /**
- * Defines a workflow. Export it from a file in the folder that `connect` of `skein/app` deploys. The function gets a
- * {@link TypedContext}, and `options` are {@link WorkflowOptions}. The type arguments after `Name` are always inferred.
+ * Defines a workflow. Export it from a file in the folder that `connect` of `skein/app` deploys. With the type
+ * arguments `<Input, Output, Calls, Name>`, the compiler infers no declarations, and `ctx` is a {@link WorkflowContext}.
+ * @signature (name: string, run: (ctx: TypedContext, input: Input) => Promise<Output>, options?: WorkflowOptions): DefinedWorkflow
  * @example
  * export default workflow('greet', async (ctx, name: string) => {
  *   await ctx.sleep('1h');
@@ -61,7 +62,7 @@ export function workflow<
   Queries extends Requests = Requests,
   Events extends Schemas = Schemas,
   On extends string = IfInferred<Length, never, string>,
-  Requested = AnyCapabilities,
+  Requested = WorkflowOptions['capabilities'],
 >(
   name: ProbedName<Name, Length>,
   run: Run &
@@ -77,16 +78,7 @@ export function workflow<
       >,
       input: Input,
     ) => Promise<Output>),
-  options?: InferredOptions<
-    NoInfer<Input>,
-    Schema,
-    Signals,
-    Updates,
-    Queries,
-    Events,
-    On,
-    Requested
-  >,
+  options?: InferredOptions<Input, Schema, Signals, Updates, Queries, Events, On, Requested>,
 ): InferredWorkflow<
   Length,
   Input,

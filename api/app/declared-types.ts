@@ -18,18 +18,30 @@ import type { SendQuery, SendSignal, SendUpdate } from '../../entry/types/sender
 import type { TenantTriggers } from './triggers.ts';
 import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
 
-/** The handle of a run whose workflow declares its signals, updates or queries. It is a {@link RunHandle} that checks them. */
+/**
+ * The handle of a run whose workflow declares its signals, updates or queries. It is a {@link RunHandle} that checks them.
+ * @ownMembers
+ */
 export interface TypedRunHandle<Output, Declared>
   extends Omit<RunHandle<Output>, 'signal' | 'update' | 'query'> {
-  /** Sends a signal, and resolves when it is durable. */
+  /**
+   * Sends a signal, and resolves when it is durable.
+   * @signature (name: SignalName, value: Value, options?: MessageOptions): Promise<void>
+   */
   readonly signal: DeclaresMessages<Declared> extends true
     ? SendSignal<Declared, [options?: MessageOptions]>
     : RunHandle['signal'];
-  /** Calls a handler of `ctx.on`, and settles as that does. */
+  /**
+   * Calls a handler of `ctx.on`, and settles as that does.
+   * @signature (name: UpdateName, input: Input, options?: MessageOptions): Promise<Result>
+   */
   readonly update: DeclaresMessages<Declared> extends true
     ? SendUpdate<Declared, [options?: MessageOptions]>
     : RunHandle['update'];
-  /** Reads the workflow's state through a handler of `ctx.query`. */
+  /**
+   * Reads the workflow's state through a handler of `ctx.query`.
+   * @signature (name: QueryName, input: Input): Promise<Result>
+   */
   readonly query: Declares<Declared, 'queries'> extends true
     ? SendQuery<Section<Declared, 'queries'>>
     : RunHandle['query'];

@@ -118,10 +118,13 @@ export interface TenantClient<Workflows = Workflow> extends Omit<TenantApi, 'pub
   /**
    * Starts every deployed workflow that has the event in `on`, with the payload as its input. A repeat with the same
    * name and `id` returns the first runs. If the workflows declare `events`, the name and the payload are checked.
+   * The options are those of {@link TenantTriggers}.
+   * @signature (name: string, payload?: Payload, options?: { id?; labels?; context?; startBy? }): Promise<PublishedEvent>
    */
   publish: PublishOf<DeclaredIn<Workflows>>;
   /**
    * Starts a workflow, and resolves when the run is durable.
+   * @signature (name: WorkflowName, input: Input, options?: StartOptions): Promise<RunHandle | TypedRunHandle>
    * @example
    * const run = await app.start('order', { sku: 'tea' }, { id: 'order-1234' });
    * console.log(await run.result());
@@ -135,6 +138,7 @@ export interface TenantClient<Workflows = Workflow> extends Omit<TenantApi, 'pub
   ): Promise<HandleOf<DefinitionOf<Workflows, Name>, RunOutput<DefinitionOf<Workflows, Name>>>>;
   /**
    * Returns the handle of a run, given your ID or Skein's. It sends no request.
+   * @signature <WorkflowName>(id: string): RunHandle | TypedRunHandle
    * @example
    * await app.run('order-1234').signal('approval', true);
    */

@@ -13,6 +13,10 @@ import {
 export interface DocComment {
   readonly text: string;
   readonly examples: readonly string[];
+  /** The tag `@signature` has the parameters and result to show instead of a type that only the compiler can read. */
+  readonly signature?: string;
+  /** The tag `@ownMembers` leaves out what an interface inherits, which its base describes. */
+  readonly hasOwnMembers?: boolean;
 }
 
 export interface Member {
@@ -121,12 +125,15 @@ class DeclarationReader {
       const callable = node.initializer?.body ? node.initializer : node;
       const isFunction = callable !== node || node.kind === SyntaxKind.FunctionDeclaration;
       const signature = isFunction
-        ? `function ${name}${this.#callOf(callable)}`
+        ? `function ${name}${doc.signature ?? this.#callOf(callable)}`
         : this.#constantOf(name, symbol);
       return { name, kind: 'value', isExported, signature, doc, members: [] };
     }
     const type = this.#checker.getDeclaredTypeOfSymbol(symbol);
-    const members = this.#isRecord(type) ? this.#membersOf(type) : [];
+    const own = doc.hasOwnMembers ? node.members?.map((each) => each.name?.getText()) : undefined;
+    const members = (this.#isRecord(type) ? this.#membersOf(type) : []).filter(
+      (member) => own?.includes(member.name) ?? true,
+    );
     if (node.kind === SyntaxKind.ClassDeclaration) {
       const all = isExported ? [...this.#staticsOf(name, node), ...members] : members;
       return { name, kind: 'class', isExported, signature: '', doc, members: all };
@@ -191,8 +198,9 @@ class DeclarationReader {
         return [];
       const name = `${prefix}${symbol.name}`;
       const isOptional = (symbol.flags & SymbolFlags.Optional) !== 0;
-      const doc = node ? docOf(node) : { text: '', examples: [] };
+      const doc: DocComment = node ? docOf(node) : { text: '', examples: [] };
       const member = { name, isOptional, isMethod: false, doc };
+      if (doc.signature) return [{ ...member, isMethod: true, type: doc.signature }];
       const callable = node && callableOf(node);
       if (callable && !isOptional)
         return [{ ...member, isMethod: true, type: this.#callOf(callable) }];
@@ -269,6 +277,11 @@ function docOf(node: Syntax): DocComment {
   const statement = node.kind === SyntaxKind.VariableDeclaration ? node.parent.parent : node;
   const leading = statement.getSourceFile().text.slice(statement.pos, statement.getStart());
   const comment = Array.from(leading.matchAll(/\/\*\*(.*?)\*\//gs)).at(-1)?.[1] ?? '';
-  const [text = '', ...examples] = comment.replaceAll(/^ *\* ?/gm, '').split(/^@example *\n/m);
-  return { text: text.trim(), examples: examples.map((example) => example.trim()) };
+  const [tagged = '', ...examples] = comment.replaceAll(/^ *\* ?/gm, '').split(/^@example *\n/m);
+  return {
+    text: tagged.replaceAll(/^@(signature|ownMembers)\b.*\n/gm, '').trim(),
+    examples: examples.map((example) => example.trim()),
+    signature: /^@signature (.+)/m.exec(tagged)?.[1],
+    hasOwnMembers: /^@ownMembers\b/m.test(tagged),
+  };
 }

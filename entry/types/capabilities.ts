@@ -1,5 +1,4 @@
 /** The capabilities that a workflow or an actor requests. `CapabilitySchema` validates them when the code is built. */
-import type { SkillContext } from '../skill.ts';
 import type { Plausible } from './plausible.ts';
 
 /** The capabilities that code requests, as in `skill.json`. */
@@ -32,11 +31,6 @@ export interface Capabilities {
   /** Default: true. */
   readonly log?: boolean;
 }
-
-/** The capabilities in a type that is written by hand, where only their names are checked. */
-export type AnyCapabilities = {
-  readonly [Name in Exclude<keyof SkillContext, 'emit'>]?: boolean | string | object;
-};
 
 /** The option `capabilities`, from which `Given` is inferred. */
 export type CheckedCapabilities<Given> = Plausible<Given, Capabilities, true>;

@@ -1,14 +1,7 @@
 /** The types that `workflow` infers from its arguments. */
 import type { StandardSchema } from '../actor.ts';
 import type { CheckedCapabilities } from './capabilities.ts';
-import type {
-  Declarations,
-  Declares,
-  FixedNamesIn,
-  IsComputed,
-  TypeIn,
-  ValueOf,
-} from './declarations.ts';
+import type { Declarations, Declares, FixedNamesIn, IsComputed, ValueOf } from './declarations.ts';
 import type { TypedContext } from './typed-context.ts';
 import type { WorkflowContext } from './workflow-context.ts';
 import type { DefinedWorkflow, WorkflowOptions } from './workflow-definition.ts';
@@ -22,9 +15,10 @@ export type IfInferred<Length, Inferred, Explicit> = [Length] extends [number]
   ? Inferred
   : Explicit;
 
+type InputOf<Schema extends StandardSchema> = NonNullable<Schema['~standard']['types']>['input'];
+
 /** What a start may pass. The schema `input` can accept more than the function gets, such as a field with a default. */
-type Accepted<Input, Schema> =
-  Input | (Schema extends StandardSchema ? TypeIn<Schema, 'input'> : never);
+type Accepted<Input, Schema> = Input | (Schema extends StandardSchema ? InputOf<Schema> : never);
 
 /** The `infer` keeps an annotated `ctx` from taking part in the inference of anything but `Calls`. */
 export type InferredContext<Length, Calls, Parts> = [Length, Parts] extends [
@@ -58,7 +52,10 @@ export interface InferredOptions<
   Events,
   On extends string,
   Requested,
-> extends Omit<WorkflowOptions<Input>, keyof Declarations | 'input' | 'on' | 'capabilities'> {
+> extends Omit<
+    WorkflowOptions<NoInfer<Input>>,
+    keyof Declarations | 'input' | 'on' | 'capabilities'
+  > {
   /** Validates the run's input. */
   readonly input?: Schema;
   /** The value of each signal. */
@@ -78,14 +75,17 @@ export interface InferredOptions<
 type IsRequired<Run, Schema> = Run extends (ctx: never, input: undefined) => unknown
   ? false
   : Schema extends StandardSchema
-    ? undefined extends TypeIn<Schema, 'input'>
+    ? undefined extends InputOf<Schema>
       ? false
       : true
     : Run extends (ctx: never, input: null) => unknown
       ? false
       : true;
 
-/** The result of `workflow`. Its type arguments are plain object types, which a program's own declaration files can name. */
+/**
+ * The result of `workflow`. Its type arguments use no type that only this folder exports, because a program's own
+ * declaration files could not name that.
+ */
 export type InferredWorkflow<Length, Input, Output, Name extends string, Parts> = [
   Length,
   Parts,
@@ -102,7 +102,11 @@ export type InferredWorkflow<Length, Input, Output, Name extends string, Parts> 
       Input,
       Output,
       Name,
-      Declared & {
+      {
+        readonly [Kind in keyof Declared as string extends keyof Declared[Kind]
+          ? never
+          : Kind]: Declared[Kind];
+      } & {
         readonly accepts: Accepted<Input, Schema>;
         readonly isInputRequired: IsRequired<Run, Schema>;
         readonly on: On;

@@ -1,5 +1,4 @@
-/** The options, inputs and results of the calls that a workflow makes. */
-import type { InputOf, ReplyOf } from '../actor.ts';
+/** The options of the calls that a workflow makes. */
 
 /** A number of milliseconds, or a number with a unit, such as `'500ms'`, `'30s'` or `'3d'`. */
 export type Duration = number | `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
@@ -48,29 +47,3 @@ export interface CallOptions {
 // biome-ignore lint/suspicious/noExplicitAny: A call without a definition has no known type.
 export type Untyped = any;
 export type UntypedCalls = Readonly<Record<string, (input?: Untyped) => Untyped>>;
-type FunctionOf<Callee> = Callee extends { readonly run: infer Run } ? Run : Callee;
-export type CallInput<Callee> =
-  FunctionOf<Callee> extends (...all: infer All) => unknown
-    ? All extends []
-      ? undefined
-      : All[0]
-    : never;
-export type CallOutput<Callee> =
-  FunctionOf<Callee> extends (...all: never[]) => infer Output ? Awaited<Output> : never;
-export type ChildOptions = Pick<CallOptions, 'timeout' | 'signal'> & {
-  readonly inheritLabels?: boolean;
-};
-export type Arguments<Input, Options> = [Input] extends [never]
-  ? [input?: undefined, options?: Options]
-  : undefined extends Input
-    ? [input?: Input, options?: Options]
-    : [input: Input, options?: Options];
-
-/** The methods of one actor, as a workflow calls them. */
-export type ActorCalls<Actor> = Actor extends { readonly methods: infer Methods }
-  ? {
-      readonly [Name in keyof Methods]: (
-        ...call: Arguments<InputOf<Actor, Name>, Pick<CallOptions, 'retry' | 'timeout' | 'signal'>>
-      ) => Promise<ReplyOf<Actor, Name>>;
-    }
-  : never;

@@ -1,17 +1,7 @@
 /** The `ctx` of a workflow, with any names and values. `typed-context.ts` narrows it to what a workflow declares. */
-import type { AnyDurableActor, StandardSchema } from '../actor.ts';
+import type { AnyDurableActor, InputOf, ReplyOf, StandardSchema } from '../actor.ts';
 import type { RunAddress, SkillContext, StartOptions } from '../skill.ts';
-import type {
-  ActorCalls,
-  Arguments,
-  CallInput,
-  CallOptions,
-  CallOutput,
-  ChildOptions,
-  Duration,
-  Untyped,
-  UntypedCalls,
-} from './workflow-calls.ts';
+import type { CallOptions, Duration, Untyped, UntypedCalls } from './workflow-calls.ts';
 import type { Workflow } from './workflow-definition.ts';
 
 /** The options of a wait. */
@@ -29,6 +19,34 @@ export interface HandlerOptions<Value = Untyped> {
   /** Refuses the message by throwing, or by returning false. It can read the workflow's variables. */
   readonly validate?: (value: Value) => unknown;
 }
+
+// These are not exported, so that a program's own declaration files spell them out instead of naming this file.
+type FunctionOf<Callee> = Callee extends { readonly run: infer Run } ? Run : Callee;
+type CallInput<Callee> =
+  FunctionOf<Callee> extends (...all: infer All) => unknown
+    ? All extends []
+      ? undefined
+      : All[0]
+    : never;
+type CallOutput<Callee> =
+  FunctionOf<Callee> extends (...all: never[]) => infer Output ? Awaited<Output> : never;
+type ChildOptions = Pick<CallOptions, 'timeout' | 'signal'> & {
+  readonly inheritLabels?: boolean;
+};
+type Arguments<Input, Options> = [Input] extends [never]
+  ? [input?: undefined, options?: Options]
+  : undefined extends Input
+    ? [input?: Input, options?: Options]
+    : [input: Input, options?: Options];
+
+/** The methods of one actor, as a workflow calls them. */
+export type ActorCalls<Actor> = Actor extends { readonly methods: infer Methods }
+  ? {
+      readonly [Name in keyof Methods]: (
+        ...call: Arguments<InputOf<Actor, Name>, Pick<CallOptions, 'retry' | 'timeout' | 'signal'>>
+      ) => Promise<ReplyOf<Actor, Name>>;
+    }
+  : never;
 
 /** What the caller of a callback URL has sent. */
 export interface CallbackAnswer<Body = Untyped> {

@@ -1,6 +1,6 @@
 /** The definition of a workflow, and its options. */
 import type { StandardSchema } from '../actor.ts';
-import type { AnyCapabilities } from './capabilities.ts';
+import type { SkillContext } from '../skill.ts';
 import type { Declarations } from './declarations.ts';
 import type { Duration, Untyped } from './workflow-calls.ts';
 import type { WorkflowContext } from './workflow-context.ts';
@@ -33,7 +33,9 @@ export interface WorkflowOptions<Input = Untyped> extends Declarations {
   /** Validates the run's input. */
   readonly input?: StandardSchema<unknown, unknown>;
   /** The capabilities that the workflow and its skills request. `workflow` checks them against {@link Capabilities}. */
-  readonly capabilities?: AnyCapabilities;
+  readonly capabilities?: {
+    readonly [Name in Exclude<keyof SkillContext, 'emit'>]?: boolean | string | object;
+  };
   /** Whether a request other than GET or HEAD may be repeated after a crash. Default `once`: it may not. */
   readonly effects?: 'idempotent' | 'once';
   /** Limits on what the run's calls may spend, as in a plan. */
@@ -58,7 +60,10 @@ export interface Workflow<Input = Untyped, Output = Untyped, Declared = Untyped>
   readonly name: string;
   /** The workflow's code. Only the engine calls it. */
   readonly run: (ctx: WorkflowContext<Untyped>, input: Input) => Promise<Output>;
-  /** Carries the types of the declarations to the workflow's callers. It has no value. */
+  /**
+   * Carries the types of the declarations to the workflow's callers. It has no value.
+   * @internal
+   */
   readonly '~declared'?: Declared;
 }
 

@@ -32,7 +32,7 @@ type Change = {
 };
 const tools = { mail: (to: string) => to.length };
 
-const order = workflow(
+export const order = workflow(
   'order',
   async (ctx, input: { id: string }) => {
     typeOf(await ctx.signal('amount')).is<number>(true);
@@ -77,7 +77,7 @@ const order = workflow(
 order satisfies Workflow<{ id: string }, string>;
 
 // A kind of message that is not declared stays unchecked.
-const partly = workflow(
+export const partly = workflow(
   'partly',
   async (ctx) => {
     ctx.query('total', () => 1);
@@ -90,7 +90,7 @@ const partly = workflow(
 
 const messages = { signals: { approval: typed<boolean>() } };
 const approve = (ctx: TypedContext<typeof messages>) => ctx.signal('approval');
-const annotated = workflow(
+export const annotated = workflow(
   'annotated',
   async (ctx: TypedContext<typeof messages, typeof tools>, to: string) => {
     typeOf(await ctx.call('mail', to)).is<number>(true);
@@ -104,7 +104,7 @@ workflow('helped', async (ctx, _: number) => approve(ctx), {
 workflow('gradual', async (ctx: WorkflowContext<typeof tools>) => ctx.call('mail', 'a'), messages);
 
 const app = await connect<typeof order | typeof partly | typeof annotated>({ dataDir: '.skein' });
-const run = await app.start('order', { id: '7' }, { key: '7', signal: { name: 'close' } });
+export const run = await app.start('order', { id: '7' }, { key: '7', signal: { name: 'close' } });
 await run.signal('amount', '12', { idempotencyKey: 'a' });
 await run.signal('close');
 await run.signal(computed, 1);
@@ -121,7 +121,7 @@ await app.publish('order.placed', { id: '7' }, { id: 'a' });
 await app.publish('other.event', 1);
 await app.publish(computed);
 
-const tested = await testWorkflow<typeof order>('./order.ts', {
+export const tested = await testWorkflow<typeof order>('./order.ts', {
   input: { id: '7' },
   signals: { amount: '12', close: null },
   during: async (running) => typeOf(await running.update('add', { sku: 'tea' })).is<number>(true),

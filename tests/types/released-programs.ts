@@ -146,6 +146,13 @@ workflow('conditional', async () => 1, {
 [sync, counter, explicit] satisfies Workflow[];
 export const replaced: typeof sync = {} as DefinedWorkflow<State, number, 'sync'>;
 
+export const partsOf = ({ call, child, actor, runs }: WorkflowContext) => ({
+  call,
+  child,
+  actor,
+  runs,
+});
+
 // Hand-made contexts and clients of unit tests.
 const runs: WorkflowRuns = {
   start: async (target, input, more) => ({ runId: `${target}${input}${more?.key}`, isNew: true }),
@@ -184,6 +191,13 @@ await handle.signal(text, anything);
 await app.publish('any.event', anything);
 app satisfies TenantApi;
 export const narrowed: TenantClient<typeof sync | typeof counter> = app;
+export const wide: App = app;
+// biome-ignore lint/suspicious/noExplicitAny: Programs have written this type.
+export const anyApp: App<any> = app;
+export const fewer: App<typeof sync> = app;
+export const fromAny: App<typeof sync> = anyApp;
+export const fromWide: App<typeof sync> = wide;
+export const exported = { sync, defaulted, explicit, app, handle };
 export async function generic<Workflows>(client: App<Workflows>): Promise<TenantApi> {
   await client.run('id').signal('anything', 1);
   (await client.run('id').query<number>('page')) satisfies number;

@@ -32,6 +32,7 @@ const WORKFLOW_OPTIONS = knownOptions<WorkflowTest>({
  * @throws ExpectationFailed if a call has no fake, or if the run does not finish.
  * @throws What `during` threw, or a failed assertion in a fake.
  * @throws SkeinException if an option is invalid or the file cannot be built.
+ * @signature <Definition>(file: string | URL, test?: WorkflowTest | TypedWorkflowTest): Promise<WorkflowRun | TypedWorkflowRun>
  * @example
  * const run = await testWorkflow('./order.ts', {
  *   input: { lines: ['tea'] },

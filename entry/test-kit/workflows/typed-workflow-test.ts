@@ -10,22 +10,37 @@ import type {
 import type { SendEvent, SendQuery, SendSignal, SendUpdate } from '../../types/senders.ts';
 import type { RunningWorkflow, WorkflowRun, WorkflowTest } from './test-workflow-types.ts';
 
-/** A {@link RunningWorkflow} that checks the messages that its workflow declares. */
+/**
+ * A {@link RunningWorkflow} that checks the messages that its workflow declares.
+ * @ownMembers
+ */
 export interface TypedRunningWorkflow<Declared>
   extends Omit<RunningWorkflow, 'signal' | 'update' | 'query' | 'publish'> {
-  /** Publishes an event of the tenant. */
+  /**
+   * Publishes an event of the tenant.
+   * @signature (name: EventName, payload: Payload, options?: { id?: string }): Promise<void>
+   */
   readonly publish: Declares<Declared, 'events'> extends true
     ? SendEvent<Section<Declared, 'events'>, [options?: { readonly id?: string }]>
     : RunningWorkflow['publish'];
-  /** Sends a signal. */
+  /**
+   * Sends a signal.
+   * @signature (name: SignalName, value: Value): Promise<void>
+   */
   readonly signal: DeclaresMessages<Declared> extends true
     ? SendSignal<Declared, []>
     : RunningWorkflow['signal'];
-  /** Resolves to the reply of a handler, and rejects with its refusal or its error. */
+  /**
+   * Resolves to the reply of a handler, and rejects with its refusal or its error.
+   * @signature (name: UpdateName, input: Input, options?: { idempotencyKey?: string }): Promise<Result>
+   */
   readonly update: DeclaresMessages<Declared> extends true
     ? SendUpdate<Declared, [options?: { readonly idempotencyKey?: string }]>
     : RunningWorkflow['update'];
-  /** Returns the answer to a query. */
+  /**
+   * Returns the answer to a query.
+   * @signature (name: QueryName, input: Input): Promise<Result>
+   */
   readonly query: Declares<Declared, 'queries'> extends true
     ? SendQuery<Section<Declared, 'queries'>>
     : RunningWorkflow['query'];
@@ -39,7 +54,10 @@ type FirstSignals<Declared> = {
 };
 type OrNull<Value> = undefined extends Value ? Value | null : Value;
 
-/** A {@link WorkflowTest} with the input and the messages of one workflow. */
+/**
+ * A {@link WorkflowTest} with the input and the messages of one workflow.
+ * @ownMembers
+ */
 export interface TypedWorkflowTest<Input, Declared>
   extends Omit<WorkflowTest, 'input' | 'signals' | 'during'> {
   /** The workflow's input. */
@@ -52,7 +70,10 @@ export interface TypedWorkflowTest<Input, Declared>
   readonly during?: (run: TypedRunningWorkflow<Declared>) => unknown;
 }
 
-/** A {@link WorkflowRun} with the result of one workflow. */
+/**
+ * A {@link WorkflowRun} with the result of one workflow.
+ * @ownMembers
+ */
 export interface TypedWorkflowRun<Output> extends Omit<WorkflowRun, 'value' | 'crashes'> {
   /** What the workflow returned, or null if that was nothing. Undefined if it failed. */
   readonly value: (Output extends void ? null : Output) | undefined;
