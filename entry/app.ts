@@ -2,6 +2,7 @@
  * `skein/app`: connects an application to Skein. It loads no part of a node unless it is asked to embed
  * one. See docs/guides/applications.md.
  */
+export type { ActorFilter, TenantActors } from '../api/app/actor-search.ts';
 export { connect } from '../api/app/connect.ts';
 export type { TypedRunHandle } from '../api/app/declared-types.ts';
 export type { EraseOptions, RunsToErase } from '../api/app/erasures.ts';

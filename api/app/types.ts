@@ -1,7 +1,7 @@
 /** The types of a connected application. */
 
 import type { StreamEvent } from '../../contracts/runs/run-stream.ts';
-import type { ActorClient, AnyDurableActor } from '../../entry/actor.ts';
+import type { AnyDurableActor, RemoteActorClient } from '../../entry/actor.ts';
 import type { DeclaredBy } from '../../entry/types/declarations.ts';
 import type { Workflow } from '../../entry/workflow.ts';
 import type { RunStreamOptions, StreamToken } from '../client/run-stream.ts';
@@ -146,7 +146,7 @@ export interface TenantClient<Workflows = Workflow> extends Omit<TenantApi, 'pub
     id: string,
   ): HandleOf<DefinitionOf<Workflows, Name>, RunOutput<DefinitionOf<Workflows, Name>>>;
   /** Returns the typed client of a durable actor. */
-  actor<Actor extends AnyDurableActor>(kind: Actor['kind'], key: string): ActorClient<Actor>;
+  actor<Actor extends AnyDurableActor>(kind: Actor['kind'], key: string): RemoteActorClient<Actor>;
 }
 
 /** A tenant, as the platform acts for it. */

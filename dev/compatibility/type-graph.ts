@@ -79,18 +79,22 @@ const INTERNAL = new Set([
 
 /**
  * Conditional types that check a program against its declarations. Their false branch is what a program gets when the compiler
- * knows none. A graph cannot show what the other branch refuses, so `tests/types/released-programs.ts` compiles such programs.
+ * knows none. A graph cannot show what the other branch refuses, so the files `tests/types/released-*.ts` have such programs.
  */
 const CHECKS = new Set([
+  'ComputedName',
   'EventInOn',
   'HandleOf',
   'InferredContext',
   'InferredWorkflow',
+  'LastMigration',
   'PublishOf',
   'UnlessRefused',
   'WorkflowRunOf',
   'WorkflowTestOf',
 ]);
+
+const UNCONSTRAINED: readonly (TypeRef | undefined)[] = ['generic', 'generic unknown'];
 
 export interface EntryPoint {
   /** Relative to the root of the package. */
@@ -172,7 +176,9 @@ class GraphReader {
     if (type.isIntersectionType()) {
       // A branded ID is its primitive, and an intersection with a type parameter is generic.
       const leaves = type.getTypes().map((part) => this.#leafOf(part));
-      const [plain, ...others] = type.getTypes().filter((_, at) => leaves[at] !== 'generic');
+      const [plain, ...others] = type
+        .getTypes()
+        .filter((_, at) => !UNCONSTRAINED.includes(leaves[at]));
       // An unconstrained type parameter only records the argument's type, and the other part is what it must be.
       if (plain && others.length === 0) return `generic ${this.of(plain)}`;
       return leaves.find((leaf) => leaf !== undefined && leaf !== 'object' && leaf !== 'void');
@@ -207,6 +213,10 @@ class GraphReader {
     const checker = this.#checker;
     const typeArguments = (): readonly TypeRef[] =>
       type.isTypeReference() ? checker.getTypeArguments(type).map((each) => this.of(each)) : [];
+    const parts = type.isIntersectionType() ? type.getTypes() : [];
+    const last = parts.at(-1);
+    // An array whose items a generic type narrows is still the array that it was.
+    if (last && parts.every((part) => checker.isArrayType(part))) return this.#libraryOf(last);
     if (checker.isTupleType(type)) return { kind: 'library', name: 'tuple', of: typeArguments() };
     const symbol = type.getSymbol();
     const file = symbol?.declarations[0]?.path ?? '';

@@ -68,6 +68,7 @@ import {
   type ReceivedEvent,
 } from './memory-connections.ts';
 import { MemoryStorage } from './memory-storage.ts';
+import type { PublishedEvents } from './published-events.ts';
 import type { SkillHandler } from './skill-host.ts';
 import { runSkill, type SkillRun } from './skill-run.ts';
 import { manifestOf, type SkillTest, START_WALL_MS } from './test-skill.ts';
@@ -217,14 +218,15 @@ export interface TestConnection<Actor extends AnyDurableActor = AnyDurableActor>
 }
 
 /** A one-file actor under test, with the types of its definition. */
-export type DurableActorTest<Actor extends AnyDurableActor> = ActorTest & {
-  /** The actor's methods, as a client has them. A failed turn rejects with its error. */
-  readonly call: ActorClient<Actor, TestCallOptions<IdentityOf<Actor>>>['call'];
-  /** Connects a client. It rejects with the error of `onConnect`. */
-  readonly connect: (identity?: IdentityOf<Actor>) => Promise<TestConnection<Actor>>;
-  /** A copy of the state, or null if none is stored. */
-  readonly state: ReturnType<NonNullable<Actor['state']>> | null;
-};
+export type DurableActorTest<Actor extends AnyDurableActor> = PublishedEvents<Actor> &
+  ActorTest & {
+    /** The actor's methods, as a client has them. A failed turn rejects with its error. */
+    readonly call: ActorClient<Actor, TestCallOptions<IdentityOf<Actor>>>['call'];
+    /** Connects a client. It rejects with the error of `onConnect`. */
+    readonly connect: (identity?: IdentityOf<Actor>) => Promise<TestConnection<Actor>>;
+    /** A copy of the state, or null if none is stored. */
+    readonly state: ReturnType<NonNullable<Actor['state']>> | null;
+  };
 
 /** An actor under test. Create one with `testActor`. */
 export class ActorTest {

@@ -1,7 +1,9 @@
 /** The types that `workflow` infers from its arguments. */
+
 import type { StandardSchema } from '../actor.ts';
 import type { CheckedCapabilities } from './capabilities.ts';
 import type { Declarations, Declares, FixedNamesIn, IsComputed, ValueOf } from './declarations.ts';
+import type { NotInferred } from './no-infer.ts';
 import type { TypedContext } from './typed-context.ts';
 import type { WorkflowContext } from './workflow-context.ts';
 import type { DefinedWorkflow, WorkflowOptions } from './workflow-definition.ts';
@@ -53,7 +55,7 @@ export interface InferredOptions<
   On extends string,
   Requested,
 > extends Omit<
-    WorkflowOptions<NoInfer<Input>>,
+    WorkflowOptions<NotInferred<Input>>,
     keyof Declarations | 'input' | 'on' | 'capabilities'
   > {
   /** Validates the run's input. */

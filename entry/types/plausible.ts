@@ -13,15 +13,31 @@ export type Plausible<Given, Expected, IsClosed = false> =
   Expected | UnlessRefused<Given, Expected, IsClosed>;
 
 type UnlessRefused<Given, Expected, IsClosed> =
-  IsKnown<Given> extends true
-    ? InferenceSite<Given> | Verdicts[VerdictOf<CanBe<Given, Expected, IsClosed>>]
-    : unknown;
+  IsKnown<Given> extends true ? RefusedAs<Given, CanBe<Given, Expected, IsClosed>, never> : unknown;
+
+/**
+ * In a union with `Known`, it also accepts the names that are computed at run time. For any other, the compiler lists
+ * the known ones. That union has no alias, which the compiler's message would show instead.
+ */
+export type ComputedName<Name extends string, Known> =
+  IsKnown<Name> extends true
+    ? RefusedAs<Name, [Strays<Name, Known>] extends [never] ? true : false, never, string>
+    : string;
+type Strays<Name extends string, Known> = Name extends Known
+  ? never
+  : IsComputed<Name> extends true
+    ? never
+    : Name;
+
+/** Is `Expected` if `Answer` is false, and `Otherwise` if it is not. The compiler infers `Given` from it. */
+export type RefusedAs<Given, Answer, Expected, Otherwise = unknown> =
+  InferenceSite<Given> | { accepted: Otherwise; refused: Expected }[VerdictOf<Answer>];
 
 /** It is always `never`, but the compiler infers `Given` from it. */
 type InferenceSite<Given> = [Given] extends [never] ? Given : never;
 
 /**
- * In a generic function of the program's own, the compiler cannot decide `CanBe`. It then takes the `infer`
+ * In a generic function of the program's own, the compiler cannot decide `Answer`. It then takes the `infer`
  * for `unknown`, and accepts the argument.
  */
 type VerdictOf<Answer> = [Answer] extends [infer Decided]
@@ -29,7 +45,6 @@ type VerdictOf<Answer> = [Answer] extends [infer Decided]
     ? 'refused'
     : 'accepted'
   : never;
-type Verdicts = { accepted: unknown; refused: never };
 
 type IsKnown<Type> = unknown extends Type ? false : true;
 type Primitive = string | number | bigint | boolean | symbol;

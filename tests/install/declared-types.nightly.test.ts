@@ -19,7 +19,6 @@ const project = writeProject(Object.fromEntries(inApp), {
     types: ['node'],
     strict: true,
     skipLibCheck: true,
-    allowImportingTsExtensions: true,
     // A library must be able to name the types of the workflows and actors that it exports.
     declaration: true,
     emitDeclarationOnly: true,
@@ -53,7 +52,12 @@ it.each(['5.0.4', '5.4.5', '6.0.3', 'own'])(
   'TypeScript %s reports the line of each mistake, and no other',
   async (version) => {
     const compiler = version === 'own' ? ownCompiler : await install(version);
-    const { stdout } = await exec(process.execPath, [compiler], { cwd: project }).catch(
+    // TypeScript 5.0 crashes when it writes the declarations of these programs.
+    const flags =
+      version === '5.0.4'
+        ? ['--noEmit', '--declaration', 'false', '--emitDeclarationOnly', 'false']
+        : [];
+    const { stdout } = await exec(process.execPath, [compiler, ...flags], { cwd: project }).catch(
       (failed) => failed,
     );
     const places = Array.from(

@@ -6,6 +6,7 @@ import { type Programs, typeTestFile } from './compile-programs.ts';
 export const CORRECT_PROGRAMS: Programs = {
   'shop.ts': typeTestFile('mistakes/shop.ts'),
   'declared-workflows.ts': typeTestFile('declared-workflows.ts'),
+  'released-actors.ts': typeTestFile('released-actors.ts'),
   'released-programs.ts': typeTestFile('released-programs.ts'),
 };
 

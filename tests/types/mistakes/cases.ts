@@ -13,7 +13,7 @@ import { defineDurableActor } from 'skein/actor';
 import { testActor, testWorkflow } from 'skein/testing';
 import { type TypedContext, typed, workflow } from 'skein/workflow';
 import { z } from 'zod';
-import { app, bill, cart, events, messages, run, ship } from './shop.ts';
+import { app, bill, cart, events, messages, room, run, ship } from './shop.js';
 `;
 
 const mistake = (name: string, program: string, says: string): Mistake => ({ name, program, says });
@@ -23,6 +23,13 @@ const plain = (body: string): string =>
   `workflow('w', async (ctx, state: { page: number; mode: 'full' | 'delta' }) => {\n${body}\n});`;
 const requesting = (capabilities: string): string =>
   `workflow('w', async (ctx) => ctx.runId, {\ncapabilities: ${capabilities},\n});`;
+const acting = (body: string, options = ''): string =>
+  `defineDurableActor({ kind: 'room', state: () => ({ items: ['tea'], total: 1 }),
+    identity: z.object({ user: z.string() }), transientEvents: { typing: typed<{ user: string }>() },
+    methods: { count: (state) => state.total, act(state, _, ctx) {\n${body}\n} },
+    reminders: { close() {}, expire: (state, fired, ctx) => ctx.erase() },\n${options}\n});`;
+const migrating = (last: string): string =>
+  acting('', `version: 3, migrations: { 2: (old) => ({ names: old.list }), 3: ${last} },`);
 const testing = (options: string): string =>
   `await testWorkflow<typeof cart>('./shop.ts#cart', {\n${options},\n});`;
 
@@ -255,7 +262,89 @@ export const MISTAKES: readonly Mistake[] = [
     "'storage' does not exist in type 'Capabilities'",
   ),
 
+  // Actors.
+  mistake(
+    'a misspelt read-only method',
+    acting('', `readOnly: ['act', '«count¦cuont»'],`),
+    `"act" | "count"`,
+  ),
+  mistake(
+    'a misspelt reminder',
+    acting(`ctx.remind('«close.1¦clsoe.1»', { afterMs: 100 });`),
+    `"close" | "expire"`,
+  ),
+  mistake(
+    'a reminder without any handler',
+    `defineDurableActor({ kind: 'a', «reminders: { close() {} },¦» methods: { go: (_, __, ctx) => ctx.remind('close', { afterMs: 100 }) } });`,
+    'a name that has a handler in reminders',
+  ),
+  mistake(
+    'a migration that leaves out a field',
+    migrating(`(old) => ({ items: old.names«, total: 0¦» })`),
+    "Property 'total' is missing",
+  ),
+  mistake(
+    'a migration to a field of another type',
+    migrating(`async (old) => ({ items: old.names, total: «0¦'0'» })`),
+    "'string' is not assignable to type 'number'",
+  ),
+  mistake(
+    'a misspelt capability of an actor',
+    acting('', `capabilities: { actor: { «kinds¦kind»: ['bank'] } },`),
+    "Did you mean to write 'kinds'?",
+  ),
+  mistake(
+    'an actor that starts a run with another input',
+    acting(`ctx.runs.start(ship, { id: «ctx.key¦state.total», lines: [] });`),
+    "'number' is not assignable to type 'string'",
+  ),
+  mistake(
+    'an actor that starts a run without its input',
+    acting(`ctx.runs.start(cart«, { customer: ctx.key }¦»);`),
+    'Expected 2-3 arguments, but got 1',
+  ),
+  mistake(
+    'an actor that sends a misspelt signal',
+    acting(`ctx.runs.signal({ workflow: cart, key: ctx.key }, '«checkout¦check-out»');`),
+    SIGNALS,
+  ),
+  mistake(
+    'a misspelt field of an identity',
+    acting(`return ctx.identity?.«user¦name»;`),
+    "Property 'name' does not exist",
+  ),
+  mistake(
+    'an identity that may be absent',
+    acting(`return ctx.identity«?.¦.»user;`),
+    "'ctx.identity' is possibly 'undefined'",
+  ),
+  mistake(
+    'a misspelt transient event',
+    acting(`ctx.connections.broadcast('«typing¦typed»', { user: 'ada' });`),
+    `parameter of type '"typing"'`,
+  ),
+  mistake(
+    'a transient event with another payload',
+    acting(`ctx.connections.send('id', 'typing', { user: «'ada'¦7» });`),
+    "'number' is not assignable to type 'string'",
+  ),
+  mistake(
+    'a misspelt field of a connection',
+    acting('', `onConnect: (state, { identity }) => state.items.push(identity.«user¦id»),`),
+    "Property 'id' does not exist",
+  ),
+  mistake(
+    'a token with another identity',
+    `await app.actor<typeof room>('room', 'a').createToken({ identity: { user: «'ada'¦7» } });`,
+    "'number' is not assignable to type 'string'",
+  ),
+
   // The test kit.
+  mistake(
+    'a misspelt field of a tested event',
+    `(await testActor({ actor: room })).events.map((event) => event.type === 'said' && event.payload.«text¦txet»);`,
+    "Property 'txet' does not exist",
+  ),
   mistake(
     'a test with another input',
     testing(`input: { customer: «'ada'¦7» }`),

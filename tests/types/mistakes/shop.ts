@@ -1,4 +1,5 @@
 /** A correct application, which the programs in `cases.ts` use. It is only compiled. */
+import { defineDurableActor } from 'skein/actor';
 import { connect } from 'skein/app';
 import { typed, workflow } from 'skein/workflow';
 import { z } from 'zod';
@@ -37,6 +38,13 @@ export const ship = workflow(
 export const bill = workflow('bill', async (_, paid: { cents: number }) => paid.cents, {
   events,
   on: ['order.paid'],
+});
+
+export const room = defineDurableActor({
+  kind: 'room',
+  identity: z.object({ user: z.string() }),
+  events: { said: typed<{ text: string }>(), left: typed<{ user: string }>() },
+  methods: { say: (_state, text: string, ctx) => ctx.publish('said', { text }) },
 });
 
 export const app = await connect<typeof cart | typeof ship | typeof bill>({ dataDir: '.skein' });
