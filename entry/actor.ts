@@ -5,11 +5,10 @@
 
 import type { SkillContext } from './skill.ts';
 import type { ActorCallOptions, ActorClient } from './types/actor-clients.ts';
-import type { TypedActorContext } from './types/actor-context.ts';
 import type { AnyDurableActor, DefinedActor } from './types/actor-definition.ts';
+import type { IfInferred, ProbedName } from './types/inference.ts';
 import type { InferredActor, TestableMethods } from './types/inferred-actor.ts';
-import type { IfInferred, ProbedName } from './types/inferred-workflow.ts';
-import type { NotInferred } from './types/no-infer.ts';
+import type { StandardSchema } from './types/standard-schema.ts';
 
 export type { ActorStorage, FiredReminder, StorageRange } from './skill.ts';
 export type {
@@ -19,29 +18,22 @@ export type {
   ActorConnectOptions,
   ActorEventOptions,
   ActorTokenOptions,
-  EventOf,
-  IdentityOf,
-  InputOf,
   RemoteActorClient,
-  ReplyOf,
   SubscriptionStatus,
-  TransientEventOf,
 } from './types/actor-clients.ts';
 export type { Connection, Connections, EndedConnection } from './types/actor-connections.ts';
 export type { DurableContext, TypedActorContext, TypedActorRuns } from './types/actor-context.ts';
 export type { AnyDurableActor, DefinedActor, DurableActor } from './types/actor-definition.ts';
+export type {
+  EventOf,
+  IdentityOf,
+  InputOf,
+  ReplyOf,
+  TransientEventOf,
+} from './types/actor-messages.ts';
 export type { Capabilities } from './types/capabilities.ts';
 export type { TestableMethods } from './types/inferred-actor.ts';
-
-/** A [Standard Schema](https://standardschema.dev), such as a schema of zod, valibot or ArkType. */
-export interface StandardSchema<Input = unknown, Output = Input> {
-  /** The standard's interface, which the schema library implements. */
-  readonly '~standard': {
-    readonly version: 1;
-    readonly validate: (value: unknown) => unknown;
-    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
-  };
-}
+export type { StandardSchema } from './types/standard-schema.ts';
 
 type Schemas = Readonly<Record<string, StandardSchema>>;
 type NoSchemas = Record<never, never>;
@@ -113,7 +105,6 @@ export function defineDurableActor<
     Events,
     Transient,
     Identity,
-    TypedActorContext<Events, Transient, Identity, NotInferred<Reminder>>,
     Reminder,
     ReadOnly,
     Version,

@@ -3,17 +3,18 @@
  * sandbox, so it imports nothing that needs Node.js.
  */
 import { declarationProblem } from '../contracts/runs/declaration-problem.ts';
-import type { StandardSchema } from './actor.ts';
 import type { Requests, Schemas } from './types/declarations.ts';
+import type { IfInferred, ProbedName } from './types/inference.ts';
 import type {
-  IfInferred,
+  DefinedWorkflow,
   InferredContext,
   InferredOptions,
   InferredWorkflow,
-  ProbedName,
 } from './types/inferred-workflow.ts';
+import type { StandardSchema } from './types/standard-schema.ts';
 import type { Untyped, UntypedCalls } from './types/workflow-calls.ts';
-import type { DefinedWorkflow, Workflow, WorkflowOptions } from './types/workflow-definition.ts';
+import type { Workflow } from './types/workflow-context.ts';
+import type { WorkflowOptions } from './types/workflow-options.ts';
 
 export type { ActorFailingEvent, RunFailedEvent } from '../contracts/tenants/failure-events.ts';
 export {
@@ -24,6 +25,7 @@ export {
 export type { RunAddress, StartOptions } from './skill.ts';
 export type { Capabilities } from './types/capabilities.ts';
 export type { AnySchema, Declarations, RequestSchemas } from './types/declarations.ts';
+export type { DefinedWorkflow } from './types/inferred-workflow.ts';
 export type { Tool, ToolContext, Tools } from './types/tools.ts';
 export type { TypedContext, TypedRuns } from './types/typed-context.ts';
 export type { CallOptions, Duration, Effects } from './types/workflow-calls.ts';
@@ -33,11 +35,12 @@ export type {
   CallbackAnswer,
   HandlerOptions,
   WaitOptions,
+  Workflow,
   WorkflowContext,
   WorkflowRuns,
 } from './types/workflow-context.ts';
-export type { DefinedWorkflow, Workflow, WorkflowOptions } from './types/workflow-definition.ts';
 export type { EventMatch, EventWaitOptions, PublishOptions } from './types/workflow-events.ts';
+export type { WorkflowOptions } from './types/workflow-options.ts';
 
 /**
  * Defines a workflow. Export it from a file in the folder that `connect` of `skein/app` deploys. With the type

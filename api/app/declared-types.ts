@@ -2,7 +2,6 @@
  * The caller's side of what a workflow declares. Where the type of the workflows is a type parameter of the
  * program's own, the compiler takes each `infer` below for `unknown`, so such code gets the unchecked forms.
  */
-import type { PublishedEvent } from '../../contracts/tenants/triggers.ts';
 import type {
   DeclaredBy,
   Declares,
@@ -15,8 +14,8 @@ import type {
   WithStartSignal,
 } from '../../entry/types/declarations.ts';
 import type { SendQuery, SendSignal, SendUpdate } from '../../entry/types/senders.ts';
+import type { MessageOptions, RunHandle, StartOptions } from './run-handle.ts';
 import type { TenantTriggers } from './triggers.ts';
-import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
 
 /**
  * The handle of a run whose workflow declares its signals, updates or queries. It is a {@link RunHandle} that checks them.
@@ -68,5 +67,5 @@ export type PublishOf<All> = [All] extends [infer Declared]
           ValueOf<Section<Declared, 'events'>, Name, 'input'>,
           [options?: Parameters<Publish>[2]]
         >
-      ) => Promise<PublishedEvent>
+      ) => ReturnType<Publish>
   : Publish;

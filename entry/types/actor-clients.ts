@@ -1,60 +1,7 @@
-/** The clients of a durable actor, with the inputs, replies and events that follow from its definition. */
-
-import type { StandardSchema } from '../actor.ts';
+/** The clients of a durable actor. */
 import type { AnyDurableActor } from './actor-definition.ts';
-import type { Argument, TypeIn } from './actor-schemas.ts';
-
-type SchemasOf<
-  Actor,
-  Field extends 'input' | 'events' | 'transientEvents',
-> = Actor extends AnyDurableActor ? NonNullable<Actor[Field]> : never;
-type HandlerOf<Actor, Name> = Actor extends { readonly methods: infer Methods }
-  ? Methods[Name & keyof Methods]
-  : never;
-
-/** The input that a caller passes to a method. It is `never` if the method takes none. */
-export type InputOf<Actor, Name> = Name extends keyof SchemasOf<Actor, 'input'>
-  ? TypeIn<SchemasOf<Actor, 'input'>[Name], 'input'>
-  : HandlerOf<Actor, Name> extends (state: never, ...rest: infer Rest) => unknown
-    ? Rest extends []
-      ? never
-      : Rest[0]
-    : never;
-
-/** The reply of a method. A method that returns nothing replies with null. */
-export type ReplyOf<Actor, Name> =
-  HandlerOf<Actor, Name> extends (...all: never[]) => infer Reply ? OrNull<Awaited<Reply>> : never;
-type OrNull<T> = T extends void ? null : T;
-
-/** An event of an actor. Checking `type` narrows `payload`. */
-export type EventOf<Actor> = {
-  [Type in keyof SchemasOf<Actor, 'events'> & string]: {
-    /** Counts the actor's events from 1, without gaps. */
-    readonly sequence: number;
-    readonly type: Type;
-    readonly payload: OrNull<TypeIn<SchemasOf<Actor, 'events'>[Type], 'output'>>;
-    /** When it was published, in milliseconds since the Unix epoch. */
-    readonly atMs: number;
-  };
-}[keyof SchemasOf<Actor, 'events'> & string];
-
-/** An event that reaches only the connections of an actor. It is not stored, and so has no sequence. */
-export type TransientEventOf<Actor> = {
-  [Type in keyof SchemasOf<Actor, 'transientEvents'> & string]: {
-    readonly sequence?: undefined;
-    readonly type: Type;
-    readonly payload: OrNull<TypeIn<SchemasOf<Actor, 'transientEvents'>[Type], 'output'>>;
-    /** When it was sent, in milliseconds since the Unix epoch. */
-    readonly atMs: number;
-  };
-}[keyof SchemasOf<Actor, 'transientEvents'> & string];
-
-/** The identity of an actor's callers. It is `unknown` if the actor declares none. */
-export type IdentityOf<Actor> = Actor extends {
-  readonly identity?: StandardSchema<unknown, infer Identity>;
-}
-  ? Identity
-  : unknown;
+import type { EventOf, IdentityOf, InputOf, ReplyOf, TransientEventOf } from './actor-messages.ts';
+import type { Argument } from './actor-schemas.ts';
 
 /** The options of one method call. */
 export interface ActorCallOptions {
@@ -145,6 +92,7 @@ export interface RemoteActorClient<Actor extends AnyDurableActor> extends ActorC
   /**
    * Opens a connection, which the actor learns of.
    * @example
+   * declare const skein: import('skein/client').SkeinClient;
    * const lobby = skein.actor<typeof room>('room', 'lobby').connect();
    * await lobby.call.say('hi');
    * for await (const event of lobby.events()) console.log(event.type, event.payload);

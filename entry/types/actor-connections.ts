@@ -27,7 +27,7 @@ export interface Connections<Transient = Record<never, never>, Identity = unknow
   /**
    * Sends one of the declared `transientEvents` to every connection.
    * @example
-   * ctx.connections.broadcast('cursor', position, { except: ctx.connectionId });
+   * ctx.connections.broadcast('cursor', { x: 1, y: 2 }, { except: ctx.connectionId });
    */
   readonly broadcast: <Type extends keyof Transient & string>(
     type: Type,

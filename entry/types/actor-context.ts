@@ -1,8 +1,7 @@
 /** The `ctx` of a durable actor's turn. */
 import type { SkillContext, StartOptions, TurnContext } from '../skill.ts';
-import type { InputOf } from './actor-clients.ts';
 import type { Connections } from './actor-connections.ts';
-import type { AnyDurableActor } from './actor-definition.ts';
+import type { InputOf } from './actor-messages.ts';
 import type { Argument, TypeIn } from './actor-schemas.ts';
 import type { WithStartSignal } from './declarations.ts';
 import type { ComputedName, Plausible } from './plausible.ts';
@@ -51,7 +50,10 @@ export interface DurableContext<Events = NoSchemas>
    * @example
    * ctx.send(account, 'ada', 'deposit', { amount: 5 });
    */
-  readonly send: <To extends AnyDurableActor | string, Method extends MethodOf<To>>(
+  readonly send: <
+    To extends { readonly kind: string; readonly methods: object } | string,
+    Method extends MethodOf<To>,
+  >(
     to: To,
     key: string,
     method: Method,

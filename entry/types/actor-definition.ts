@@ -1,10 +1,10 @@
 /** The definition of a durable actor. */
 
-import type { StandardSchema } from '../actor.ts';
 import type { FiredReminder, SkillContext } from '../skill.ts';
 import type { Connection, EndedConnection } from './actor-connections.ts';
 import type { DurableContext, TypedActorContext } from './actor-context.ts';
-import type { NotInferred } from './no-infer.ts';
+import type { NotInferred } from './inference.ts';
+import type { StandardSchema } from './standard-schema.ts';
 
 type NoSchemas = Record<never, never>;
 type Method<State, Input, Context> = (state: State, input: Input, ctx: Context) => unknown;

@@ -2,11 +2,11 @@
 
 import type { FiredReminder } from '../skill.ts';
 import type { Connection, EndedConnection } from './actor-connections.ts';
-import type { DurableContext } from './actor-context.ts';
-import type { DurableActor } from './actor-definition.ts';
+import type { DurableContext, TypedActorContext } from './actor-context.ts';
+import type { AnyDurableActor, DurableActor } from './actor-definition.ts';
 import type { TypeIn } from './actor-schemas.ts';
 import type { CheckedCapabilities } from './capabilities.ts';
-import type { NotInferred } from './no-infer.ts';
+import type { NotInferred } from './inference.ts';
 import type { CanBe, ComputedName, RefusedAs } from './plausible.ts';
 import type { Untyped } from './workflow-calls.ts';
 
@@ -31,24 +31,13 @@ export type LastMigration<Migrations, Version extends number, State> = [Version]
     >
   : unknown;
 
-type Base<
-  Kind extends string,
-  State,
-  Methods,
-  Input,
-  Events,
-  Transient,
-  Identity,
-  Context,
-> = DurableActor<
-  Kind,
-  State,
-  Methods & MethodsFor<State, NotInferred<Input>, Context>,
-  Input,
-  Events,
-  Transient,
-  Identity
+type HandlerContext<Events, Transient, Identity, Reminder extends string> = TypedActorContext<
+  NotInferred<Events>,
+  NotInferred<Transient>,
+  NotInferred<Identity>,
+  NotInferred<Reminder>
 >;
+
 type Checked =
   | 'version'
   | 'migrations'
@@ -67,19 +56,32 @@ export interface InferredActor<
   Events,
   Transient,
   Identity,
-  Context,
   Reminder extends string,
   ReadOnly extends string,
   Version extends number,
   Migrations,
   Requested,
-> extends Omit<Base<Kind, State, Methods, Input, Events, Transient, Identity, Context>, Checked> {
+> extends Omit<
+    DurableActor<
+      Kind,
+      State,
+      Methods &
+        MethodsFor<
+          State,
+          NotInferred<Input>,
+          TypedActorContext<Events, Transient, Identity, NotInferred<Reminder>>
+        >,
+      Input,
+      Events,
+      Transient,
+      Identity
+    >,
+    Checked
+  > {
   /** The version of the state, an integer from 1. Raise it when the state changes shape. Default 1. */
   readonly version?: Version;
   /** For each version from 2 to `version`, a function that converts the state of the version before it. */
-  readonly migrations?: NonNullable<
-    Base<Kind, State, Methods, Input, Events, Transient, Identity, Context>['migrations']
-  > &
+  readonly migrations?: NonNullable<AnyDurableActor['migrations']> &
     LastMigration<Migrations, Version, NotInferred<State>>;
   /** The names of the methods that only read. They commit nothing, and a change fails with ACTOR_READ_ONLY. */
   readonly readOnly?: readonly (NamesOf<Methods> | ComputedName<ReadOnly, NamesOf<Methods>>)[];
@@ -88,7 +90,7 @@ export interface InferredActor<
     readonly [Name in Reminder | (string & {})]: Method<
       NotInferred<State>,
       FiredReminder,
-      NotInferred<Context>
+      HandlerContext<Events, Transient, Identity, Reminder>
     >;
   };
   /** The capabilities that the actor requests. Default: only `log`. */
@@ -97,13 +99,13 @@ export interface InferredActor<
   readonly onConnect?: Method<
     NotInferred<State>,
     Connection<NotInferred<Identity>>,
-    NotInferred<Context>
+    HandlerContext<Events, Transient, Identity, Reminder>
   >;
   /** Handles the end of each accepted connection, once. If it throws, it is retried like a durable message. */
   readonly onDisconnect?: Method<
     NotInferred<State>,
     EndedConnection<NotInferred<Identity>>,
-    NotInferred<Context>
+    HandlerContext<Events, Transient, Identity, Reminder>
   >;
 }
 

@@ -1,21 +1,12 @@
 /** The types that `workflow` infers from its arguments. */
-
-import type { StandardSchema } from '../actor.ts';
 import type { CheckedCapabilities } from './capabilities.ts';
 import type { Declarations, Declares, FixedNamesIn, IsComputed, ValueOf } from './declarations.ts';
-import type { NotInferred } from './no-infer.ts';
+import type { NotInferred } from './inference.ts';
+import type { StandardSchema } from './standard-schema.ts';
 import type { TypedContext } from './typed-context.ts';
-import type { WorkflowContext } from './workflow-context.ts';
-import type { DefinedWorkflow, WorkflowOptions } from './workflow-definition.ts';
-
-/**
- * A call with explicit type arguments infers nothing, so the types know neither its schema nor its declarations,
- * and must check nothing. `Length` tells the two cases apart: it is `number` only if it was inferred from the name.
- */
-export type ProbedName<Name, Length> = Name & { readonly length: Length };
-export type IfInferred<Length, Inferred, Explicit> = [Length] extends [number]
-  ? Inferred
-  : Explicit;
+import type { Untyped } from './workflow-calls.ts';
+import type { Workflow, WorkflowContext } from './workflow-context.ts';
+import type { WorkflowOptions } from './workflow-options.ts';
 
 type InputOf<Schema extends StandardSchema> = NonNullable<Schema['~standard']['types']>['input'];
 
@@ -72,6 +63,15 @@ export interface InferredOptions<
   readonly on?: readonly EventInOn<On, Events, Accepted<Input, Schema>>[];
   /** The capabilities that the workflow and its skills request. */
   readonly capabilities?: CheckedCapabilities<Requested>;
+}
+
+/** What `workflow` returns. */
+export interface DefinedWorkflow<Input, Output, Name extends string = string, Declared = Untyped>
+  extends Workflow<Input, Output, Declared> {
+  /** `skein/app` finds the types of the input and the result by this name. */
+  readonly name: Name;
+  /** A unit test may call the code with a `ctx` that has only what it uses. */
+  readonly run: (ctx: Untyped, input: Input) => Promise<Output>;
 }
 
 type IsRequired<Run, Schema> = Run extends (ctx: never, input: undefined) => unknown

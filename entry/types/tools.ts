@@ -1,5 +1,5 @@
 /** The functions of an application that workflows call. */
-import type { StandardSchema } from '../actor.ts';
+import type { StandardSchema } from './standard-schema.ts';
 import type { Duration, Effects, Untyped } from './workflow-calls.ts';
 
 /**

@@ -21,10 +21,10 @@ import type { CallOptions, Untyped, UntypedCalls } from './workflow-calls.ts';
 import type {
   HandlerOptions,
   WaitOptions,
+  Workflow,
   WorkflowContext,
   WorkflowRuns,
 } from './workflow-context.ts';
-import type { Workflow } from './workflow-definition.ts';
 import type { EventWaitOptions, PublishOptions, WaitForAnyEvent } from './workflow-events.ts';
 
 /** What the handler of a signal or an update gets. */
@@ -61,7 +61,7 @@ export interface TypedRuns<Own = unknown>
    * Resolves when the event is durable. Rejects with a TypeError if its declared schema refuses the payload.
    * @signature (name: EventName, payload: Payload, options?: PublishOptions): Promise<{ id: string }>
    * @example
-   * await ctx.runs.publish('order.shipped', { order: order.id });
+   * await ctx.runs.publish('order.shipped', { order: 17 });
    */
   readonly publish: Declares<Own, 'events'> extends true
     ? <Name extends string>(
@@ -103,6 +103,7 @@ export interface TypedRuns<Own = unknown>
  * @ownMembers
  * @example
  * const messages = { signals: { approval: typed<boolean>() } };
+ * const tools = { mail: (to: string) => to.length };
  * type Context = TypedContext<typeof messages, typeof tools>;
  * export default workflow('order', async (ctx: Context) => ctx.signal('approval'), messages);
  */
@@ -159,7 +160,7 @@ export interface TypedContext<Declared = unknown, Calls = UntypedCalls, Input = 
    * with a TypeError if the declared schema refuses the payload.
    * @signature (name: EventName, options?: EventWaitOptions): Promise<Payload>
    * @example
-   * const reply = await ctx.waitForEvent('ticket.replied', { match: { 'ticket.id': id }, timeout: '3d' });
+   * const reply = await ctx.waitForEvent('ticket.replied', { match: { 'ticket.id': 17 }, timeout: '3d' });
    */
   readonly waitForEvent: Declares<Declared, 'events'> extends true
     ? <Name extends string, Timeout extends WaitOptions['timeout'] = undefined>(

@@ -1,8 +1,10 @@
-/** The `ctx` of a workflow, with any names and values. `typed-context.ts` narrows it to what a workflow declares. */
-import type { AnyDurableActor, InputOf, ReplyOf, StandardSchema } from '../actor.ts';
+/** A workflow and its `ctx`, which are defined in terms of each other. `typed-context.ts` narrows the `ctx` to what a workflow declares. */
 import type { RunAddress, SkillContext, StartOptions } from '../skill.ts';
+import type { AnyDurableActor } from './actor-definition.ts';
+import type { InputOf, ReplyOf } from './actor-messages.ts';
+import type { StandardSchema } from './standard-schema.ts';
 import type { CallOptions, Duration, Untyped, UntypedCalls } from './workflow-calls.ts';
-import type { Workflow } from './workflow-definition.ts';
+import type { WorkflowOptions } from './workflow-options.ts';
 
 /** The options of a wait. */
 export interface WaitOptions {
@@ -256,4 +258,18 @@ export interface WorkflowContext<Calls = UntypedCalls>
     input?: unknown,
     options?: { readonly upgrade?: boolean },
   ) => Promise<never>;
+}
+
+/** The definition of a workflow. */
+export interface Workflow<Input = Untyped, Output = Untyped, Declared = Untyped>
+  extends WorkflowOptions<Input> {
+  /** Up to 64 letters, digits, `-` and `_`, starting with a lowercase letter. */
+  readonly name: string;
+  /** The workflow's code. Only the engine calls it. */
+  readonly run: (ctx: WorkflowContext<Untyped>, input: Input) => Promise<Output>;
+  /**
+   * Carries the types of the declarations to the workflow's callers. It has no value.
+   * @internal
+   */
+  readonly '~declared'?: Declared;
 }

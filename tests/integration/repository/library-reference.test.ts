@@ -78,7 +78,8 @@ const CONTEXT: Readonly<Record<string, string>> = {
       receive: { add: (own, item: string) => own.items.push(item) },
     });${ROOM}`,
   'skein/actor': `${ROOM}
-    declare const node: import('skein').SkeinNode, ctx: DurableContext;
+    declare const node: import('skein').SkeinNode;
+    declare const ctx: TypedActorContext<{}, { cursor: StandardSchema<{ x: number; y: number }> }>;
     const account = durable.defineDurableActor({
       kind: 'account',
       methods: { deposit: (_own, _deposit: { amount: number }) => {} },
@@ -93,7 +94,7 @@ const CONTEXT: Readonly<Record<string, string>> = {
     declare const step: Builder['step'], each: Builder['each'], input: Builder['input'];
     const quote = step<Price>('quote', './price', { item: 'tea' });`,
   'skein/workflow': `
-    declare const node: import('skein').SkeinNode, ctx: WorkflowContext, runId: string;
+    declare const node: import('skein').SkeinNode, ctx: TypedContext, runId: string;
     declare const outcome: { value: unknown }, order: object, seat: string;
     import * as durable from 'skein/actor';
     const account = durable.defineDurableActor({

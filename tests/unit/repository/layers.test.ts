@@ -111,7 +111,7 @@ const DIRECT_IMPORTS = new Set([
   'api/app/tenant-admin.ts > contracts/tenants/erasure.ts',
   'api/app/tenant-api.ts > contracts/tenants/erasure.ts',
   'api/app/streams.ts > contracts/runs/run-stream.ts',
-  'api/app/types.ts > contracts/runs/run-stream.ts',
+  'api/app/run-handle.ts > contracts/runs/run-stream.ts',
   'api/client/run-stream.ts > contracts/runs/run-stream.ts',
   'api/client/run-stream.ts > contracts/runs/stream-reading.ts',
   'api/console/stream-blocks.ts > contracts/text/printable.ts',

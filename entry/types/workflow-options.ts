@@ -1,9 +1,8 @@
-/** The definition of a workflow, and its options. */
-import type { StandardSchema } from '../actor.ts';
+/** The options of a workflow. */
 import type { SkillContext } from '../skill.ts';
 import type { Declarations } from './declarations.ts';
+import type { StandardSchema } from './standard-schema.ts';
 import type { Duration, Untyped } from './workflow-calls.ts';
-import type { WorkflowContext } from './workflow-context.ts';
 
 /** Selects the runs that share a limit. Default: all runs of the workflow and tenant. */
 type Keyed<Input> = { readonly key?: (input: Input) => string | number };
@@ -51,27 +50,4 @@ export interface WorkflowOptions<Input = Untyped> extends Declarations {
     readonly memoryMiB?: number;
     readonly inputBytes?: number;
   };
-}
-
-/** The definition of a workflow. */
-export interface Workflow<Input = Untyped, Output = Untyped, Declared = Untyped>
-  extends WorkflowOptions<Input> {
-  /** Up to 64 letters, digits, `-` and `_`, starting with a lowercase letter. */
-  readonly name: string;
-  /** The workflow's code. Only the engine calls it. */
-  readonly run: (ctx: WorkflowContext<Untyped>, input: Input) => Promise<Output>;
-  /**
-   * Carries the types of the declarations to the workflow's callers. It has no value.
-   * @internal
-   */
-  readonly '~declared'?: Declared;
-}
-
-/** What `workflow` returns. */
-export interface DefinedWorkflow<Input, Output, Name extends string = string, Declared = Untyped>
-  extends Workflow<Input, Output, Declared> {
-  /** `skein/app` finds the types of the input and the result by this name. */
-  readonly name: Name;
-  /** A unit test may call the code with a `ctx` that has only what it uses. */
-  readonly run: (ctx: Untyped, input: Input) => Promise<Output>;
 }
