@@ -105,6 +105,7 @@ export function defineDurableActor<
     Events,
     Transient,
     Identity,
+    Length,
     Reminder,
     ReadOnly,
     Version,

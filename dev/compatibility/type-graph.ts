@@ -89,6 +89,7 @@ const CHECKS = new Set([
   'InferredWorkflow',
   'LastMigration',
   'PublishOf',
+  'ReminderContext',
   'UnlessRefused',
   'WorkflowRunOf',
   'WorkflowTestOf',

@@ -92,9 +92,8 @@ export interface RemoteActorClient<Actor extends AnyDurableActor> extends ActorC
   /**
    * Opens a connection, which the actor learns of.
    * @example
-   * declare const skein: import('skein/client').SkeinClient;
    * const lobby = skein.actor<typeof room>('room', 'lobby').connect();
-   * await lobby.call.say('hi');
+   * await lobby.call.say({ text: 'hi' });
    * for await (const event of lobby.events()) console.log(event.type, event.payload);
    */
   readonly connect: (options?: ActorConnectOptions<Actor>) => ActorConnection<Actor>;

@@ -38,6 +38,11 @@ type HandlerContext<Events, Transient, Identity, Reminder extends string> = Type
   NotInferred<Reminder>
 >;
 
+/** With explicit type arguments, nothing is known that the context could check. */
+type ReminderContext<Length, Events, Context> = [Length] extends [number]
+  ? Context
+  : DurableContext<NotInferred<Events>>;
+
 type Checked =
   | 'version'
   | 'migrations'
@@ -56,6 +61,7 @@ export interface InferredActor<
   Events,
   Transient,
   Identity,
+  Length,
   Reminder extends string,
   ReadOnly extends string,
   Version extends number,
@@ -90,7 +96,7 @@ export interface InferredActor<
     readonly [Name in Reminder | (string & {})]: Method<
       NotInferred<State>,
       FiredReminder,
-      HandlerContext<Events, Transient, Identity, Reminder>
+      ReminderContext<Length, Events, HandlerContext<Events, Transient, Identity, Reminder>>
     >;
   };
   /** The capabilities that the actor requests. Default: only `log`. */

@@ -79,6 +79,7 @@ const CONTEXT: Readonly<Record<string, string>> = {
     });${ROOM}`,
   'skein/actor': `${ROOM}
     declare const node: import('skein').SkeinNode;
+    declare const skein: import('skein/client').SkeinClient;
     declare const ctx: TypedActorContext<{}, { cursor: StandardSchema<{ x: number; y: number }> }>;
     const account = durable.defineDurableActor({
       kind: 'account',

@@ -274,6 +274,11 @@ export const MISTAKES: readonly Mistake[] = [
     `"close" | "expire"`,
   ),
   mistake(
+    'a misspelt reminder in a reminder',
+    `defineDurableActor({ kind: 'a', methods: { go() {} }, reminders: { tick: (_, __, ctx) => ctx.remind('«tick¦tock»', { afterMs: 100 }) } });`,
+    '"tick" | `tick.${string}`',
+  ),
+  mistake(
     'a reminder without any handler',
     `defineDurableActor({ kind: 'a', «reminders: { close() {} },¦» methods: { go: (_, __, ctx) => ctx.remind('close', { afterMs: 100 }) } });`,
     'a name that has a handler in reminders',
