@@ -26,6 +26,7 @@ import type { LiveCall, LiveStep } from '../engine/calls/live-step.ts';
 import { CLOCK_CHECK_MS, SUSPEND_MIN_MS } from '../engine/plans/plan-waits.ts';
 import { type Signalled, termsNow } from '../engine/run/run-args.ts';
 import type { RunContext, RunDriver } from '../engine/run/run-context.ts';
+import { refuseBeforeUpgrade } from '../engine/run/start-deadline.ts';
 import { heapBytesOf } from '../engine/scheduling/run-memory.ts';
 import { onServingCode } from '../engine/start/serving-code.ts';
 import { RunAdmission } from '../flow/pass-gates.ts';
@@ -468,7 +469,9 @@ export class WorkflowDriver implements RunDriver {
       const input = run.log.store(ending.input);
       const { inputs, activated } = history;
       const late = inputs.slice(activated).map((_, at) => activated + at);
-      const cursors = cursorsAfter(run.record, ending.events);
+      // Before the upgrade is finalised, no wait has received anything, and older nodes do not know cursors.
+      const isEarly = refuseBeforeUpgrade('cursors', run.args.startRules?.format());
+      const cursors = isEarly ? undefined : cursorsAfter(run.record, ending.events);
       return run.emit({
         type: 'workflow.continued',
         as,
