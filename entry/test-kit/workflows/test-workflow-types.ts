@@ -118,7 +118,7 @@ export interface WorkflowRun {
   readonly error: SkeinError | undefined;
   /** Every attempt of a call, in the order in which they started. */
   readonly calls: readonly WorkflowCall[];
-  /** The events that the workflow and its children published. They wake waits, but start no subscriber. */
+  /** The events that the workflow and its children published. They wake waits, but start no subscriber. It is not enumerable. */
   readonly published: readonly PublishedByWorkflow[];
   /** The lines that the workflow and its children logged. */
   readonly logs: readonly string[];

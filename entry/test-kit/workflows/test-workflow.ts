@@ -82,5 +82,5 @@ export async function testWorkflow(
   const run = await execute();
   const crashes: WorkflowRun[] = [];
   for (const index of run.calls.keys()) crashes.push(await execute(index));
-  return { ...run, crashes };
+  return Object.assign(run, { crashes });
 }
