@@ -4,7 +4,7 @@
  */
 import { declarationProblem } from '../contracts/runs/declaration-problem.ts';
 import type { Requests, Schemas } from './types/declarations.ts';
-import type { IfInferred, ProbedName } from './types/inference.ts';
+import type { IfInferred, NotInferred, ProbedName } from './types/inference.ts';
 import type {
   DefinedWorkflow,
   InferredContext,
@@ -12,6 +12,7 @@ import type {
   InferredWorkflow,
 } from './types/inferred-workflow.ts';
 import type { StandardSchema } from './types/standard-schema.ts';
+import type { TypedContext } from './types/typed-context.ts';
 import type { Untyped, UntypedCalls } from './types/workflow-calls.ts';
 import type { Workflow } from './types/workflow-context.ts';
 import type { WorkflowOptions } from './types/workflow-options.ts';
@@ -94,6 +95,32 @@ export function workflow<
     declared: { signals: Signals; updates: Updates; queries: Queries; events: Events };
   }
 >;
+/**
+ * Defines a workflow whose input has no annotation, but takes its type from default values, as in `(ctx, { page = 1 })`.
+ * The compiler knows that type only after it has tried the signature above. Its callers do not learn its declarations.
+ */
+export function workflow<
+  Input,
+  Output,
+  Calls = UntypedCalls,
+  Schema extends StandardSchema | undefined = undefined,
+  Signals extends Schemas = Schemas,
+  Updates extends Requests = Requests,
+  Queries extends Requests = Requests,
+  Events extends Schemas = Schemas,
+  On extends string = string,
+  Requested = WorkflowOptions['capabilities'],
+>(
+  name: string,
+  run: (
+    ctx: TypedContext<
+      NotInferred<{ signals: Signals; updates: Updates; queries: Queries; events: Events }>,
+      Calls
+    >,
+    input: Input,
+  ) => Promise<Output>,
+  options?: InferredOptions<Input, Schema, Signals, Updates, Queries, Events, On, Requested>,
+): DefinedWorkflow<Input, Output>;
 export function workflow(
   name: string,
   run: DefinedWorkflow<Untyped, Untyped>['run'],

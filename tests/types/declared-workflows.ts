@@ -101,6 +101,7 @@ export const annotated = workflow(
 workflow('helped', async (ctx, _: number) => approve(ctx), {
   signals: { ...messages.signals, more: typed() },
 });
+workflow('defaults', async (ctx, { page = 1 }) => [page + 1, await approve(ctx)], messages);
 workflow('gradual', async (ctx: WorkflowContext<typeof tools>) => ctx.call('mail', 'a'), messages);
 
 const app = await connect<typeof order | typeof partly | typeof annotated>({ dataDir: '.skein' });

@@ -62,6 +62,23 @@ workflow('optional', async (ctx, input?: { page: number }) => ctx.continueAsNew(
 workflow('annotated', async (ctx: WorkflowContext<typeof tools>, to: string) => {
   (await ctx.call('mail', to)) satisfies number;
 });
+const destructured = workflow(
+  'destructured',
+  async (ctx, { lines = [], total = 0 }) =>
+    lines.length > 0 ? total : ctx.continueAsNew({ lines: texts }),
+  {
+    capabilities: { kv: true },
+    on: ['a.b'],
+    input: z.any(),
+  },
+);
+await (await connect<typeof destructured>({ dataDir: '.skein' })).start('destructured', {
+  total: 1,
+});
+workflow('initialised', async (ctx, page = 1) => ctx.continueAsNew(Number(page) + 1));
+workflow('pair', async (ctx: WorkflowContext<typeof tools>, { to = 'ada' }) =>
+  ctx.call('mail', to),
+);
 workflow('picked', async ({ sleep }: Pick<WorkflowContext, 'sleep'>) => sleep('1s'));
 
 workflow('parent', async (ctx) => {

@@ -82,6 +82,26 @@ describe('a planted break is found', () => {
     expect(breaksAfter(exported, change)).toContainEqual(expect.stringContaining(expected));
   });
 
+  it('behind a type that checks declarations', () => {
+    const { types } = readBaseline('454d930a');
+    const { properties } = shapeOf(
+      now,
+      now.exports['skein/workflow type WorkflowContext'],
+    ) as ObjectShape;
+    const nodes = now.nodes.map((each) =>
+      each.kind === 'object' &&
+      Object.keys(each.properties).join() === Object.keys(properties).join()
+        ? { ...each, ...without('sleep')(each) }
+        : each,
+    );
+    const exports = {
+      'skein/workflow value workflow': types.exports['skein/workflow value workflow'],
+    };
+    expect(typeBreaks({ ...types, exports }, { ...now, nodes })).toContainEqual(
+      expect.stringContaining('workflow(1)(0).sleep was removed'),
+    );
+  });
+
   it('for an export that is removed', () => {
     const { 'skein value equalNodes': _, ...exports } = now.exports;
     expect(typeBreaks(before, { ...now, exports })).toEqual([

@@ -92,6 +92,12 @@ export const MISTAKES: readonly Mistake[] = [
     'RequestSchemas',
   ),
 
+  mistake(
+    'a misspelt signal in a workflow whose input has default values',
+    `workflow('w', async (ctx, { page = 1 }) => [page, await ctx.signal('«approval¦approved»')], messages);`,
+    SIGNALS,
+  ),
+
   // The application's side.
   mistake('a misspelt signal for a run', `await run.signal('«approval¦approve»', true);`, SIGNALS),
   mistake(
