@@ -4,6 +4,7 @@
  */
 import {
   failure,
+  invariant,
   type Json,
   LIMITS,
   type Result,
@@ -85,7 +86,7 @@ export class EventMatcher {
   /** When `upkeep` is due next, or undefined if nothing is stored. */
   get upkeepAtMs(): number | undefined {
     if (this.#nextBacklog()) return this.#parts.nowMs;
-    const oldestMs = (this.#events.oldest ?? Infinity) / 1_000;
+    const oldestMs = (this.#state.oldest ?? Infinity) / 1_000;
     const expiryMs = Math.ceil(oldestMs) + LIMITS.recentEventMs + EXPIRY_SLACK_MS;
     const atMs = Math.min(expiryMs, this.#state.checkAtMs ?? Infinity);
     return atMs === Infinity ? undefined : atMs;
@@ -104,11 +105,7 @@ export class EventMatcher {
     for (const group of awaited)
       storage.put(`${BACKLOG}${positionKey(position)}/${group}`, { position, group });
     this.#assignBacklog();
-    while (this.#events.isOverfull)
-      for (const oldest of this.#events.recent(1)) {
-        if (!this.#hasExpired(oldest)) this.#state.crowdedOut = oldest.position;
-        this.#expire(oldest);
-      }
+    this.#makeRoom();
     return awaited.length > 0;
   }
 
@@ -216,6 +213,8 @@ export class EventMatcher {
   }
 
   #nextBacklog(): readonly [key: string, backlog: Backlog] | undefined {
+    // A backlog holds its event, so a tenant without waits is spared the lookup.
+    if (this.#state.heldBytes === 0) return undefined;
     const [first] = this.#parts.storage.range({ prefix: BACKLOG, limit: 1 });
     return first && [first[0], first[1] as unknown as Backlog];
   }
@@ -248,6 +247,15 @@ export class EventMatcher {
     this.#state.checked = owners.at(-1) ?? null;
     const delayMs = owners.length > 0 ? CHECK_PAGE_MS : OWNER_CHECK_MS;
     this.#state.checkAtMs = this.#parts.nowMs + delayMs;
+  }
+
+  #makeRoom(): void {
+    while (this.#events.isOverfull) {
+      const { oldest } = this.#events;
+      invariant(oldest, 'events that take room have an oldest one');
+      if (!this.#hasExpired(oldest)) this.#state.crowdedOut = oldest.position;
+      this.#expire(oldest);
+    }
   }
 
   #hasExpired({ position }: KeptEvent): boolean {

@@ -9,6 +9,8 @@ import { groupOfEvent, groupOfFilter, type Shape } from './filters.ts';
 export interface KeptState {
   /** The position of the latest event. */
   last: number;
+  /** The position of the oldest recent event, or null if there is none. */
+  oldest: number | null;
   recentCount: number;
   recentBytes: number;
   heldBytes: number;
@@ -51,6 +53,7 @@ export const positionKey = (position: number): string =>
 
 export const emptyKept = (): KeptState => ({
   last: 0,
+  oldest: null,
   recentCount: 0,
   recentBytes: 0,
   heldBytes: 0,
@@ -69,9 +72,9 @@ export class KeptEvents {
     this.#storage = storage;
   }
 
-  /** The position of the oldest recent event. */
-  get oldest(): number | undefined {
-    return this.#recent(1)[0];
+  get oldest(): KeptEvent | undefined {
+    const { oldest } = this.#state;
+    return oldest === null ? undefined : this.get(oldest);
   }
 
   get isOverfull(): boolean {
@@ -85,6 +88,7 @@ export class KeptEvents {
     const position = Math.max(state.last + 1, Math.floor(nowMs * 1_000));
     const bytes = Buffer.byteLength(JSON.stringify([head, payload])) + OVERHEAD_BYTES;
     state.last = position;
+    state.oldest ??= position;
     state.recentCount++;
     state.recentBytes += bytes;
     this.#storage.put(`kept/payload/${position}`, payload);
@@ -153,6 +157,7 @@ export class KeptEvents {
     this.#state.recentCount--;
     this.#state.recentBytes -= event.bytes;
     this.#storage.delete(`kept/recent/${positionKey(event.position)}`);
+    if (this.#state.oldest === event.position) this.#state.oldest = this.#recent(1)[0] ?? null;
     this.#storeOrDelete({ ...event, isRecent: false });
   }
 

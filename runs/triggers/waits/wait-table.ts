@@ -83,6 +83,7 @@ export class WaitTable {
 
   /** Returns whether a wait without an event has a group that starts with this text. */
   hasOpen(start: string): boolean {
+    if (this.#state.waitCount === 0) return false;
     return this.#storage.range({ prefix: BY_GROUP + start, limit: 1 }).length > 0;
   }
 
