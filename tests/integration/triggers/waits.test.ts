@@ -6,7 +6,7 @@ import { type App, connect } from '../../../entry/app.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { NatsNodes } from '../../support/nats-nodes.ts';
 import { dataDir } from '../../support/skein-command.ts';
-import { FULL } from '../../support/tiers.ts';
+import { FULL, NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -142,7 +142,7 @@ it('the erasure of a run deletes the events that it has published', async () => 
   expect(await later.result()).toBe('kept');
 });
 
-it('a deleted tenant leaves no event to a new one with its name', FULL, async () => {
+it('a deleted tenant leaves no event to a new one with its name', NIGHTLY, async () => {
   const open = async () => {
     await app.tenant('acme').configure();
     const { key } = await app.tenant('acme').createKey('shop');
