@@ -183,7 +183,7 @@ export async function startExampleNode() {
       skillFolders: [
         write('refund.ts', REFUND_WORKFLOW),
         write('till.ts', STUCK_ACTOR),
-        join(root, 'examples/chat/room.ts'),
+        join(root, 'examples/chat/actors/room.ts'),
         join(root, 'examples/skills/basket'),
       ],
     }),

@@ -204,6 +204,7 @@ export const DESCRIBED_LIMITS: Readonly<
     actorEventsMs: ['Retention of events', 'the oldest expire'],
     actorReceiptsMs: ['Retention of idempotency keys', 'the oldest expire', '`--keep-actor-keys`'],
     actorReceipts: ['Idempotency keys kept whatever their age', 'the oldest expire'],
+    actorIdentityBytes: ['The identity in a token or a call', 'ARGUMENT_INVALID'],
     actorReplyBytes: ['A reply that is stored with its idempotency key', 'only the key is stored'],
     actorsPerPage: ['Actors in a page of a list', 'ARGUMENT_INVALID'],
     virtualKinds: ['Actor types per node', 'OVERLOADED'],

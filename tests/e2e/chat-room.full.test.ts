@@ -1,8 +1,10 @@
-/** Follows the chat tutorial with two Chromium windows, and kills the room's owner while both write. */
-import { readFileSync } from 'node:fs';
+/** Follows the chat tutorial with two Chromium windows, through a killed owner, a reload and a deploy. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { moduleKey } from '../../actors/index.ts';
 import { ControlClient } from '../../api/control/client.ts';
 import { partitionOf } from '../../cluster/partitions/partition-keys.ts';
@@ -27,20 +29,27 @@ interface ChatWindow {
   readonly page: Page;
   /** The ports to which it has opened WebSockets, in order. */
   readonly ports: string[];
-  answered: number;
+  /** Each list of the people who are present that it has received. */
+  readonly presence: string[];
 }
 
 async function openWindow(browser: Browser, port: string, name: string, node: number) {
   const page = await browser.newPage();
-  const window: ChatWindow = { name, page, ports: [], answered: 0 };
-  page.on('websocket', (socket) => window.ports.push(new URL(socket.url()).port));
-  page.on('response', (response) => {
-    if (response.ok() && response.request().postData()?.includes('"say"')) window.answered++;
+  const window: ChatWindow = { name, page, ports: [], presence: [] };
+  page.on('websocket', (socket) => {
+    window.ports.push(new URL(socket.url()).port);
+    socket.on('framereceived', (frame) => {
+      const { type, payload } = JSON.parse(String(frame.payload));
+      if (type === 'present') window.presence.push(payload.join());
+    });
   });
   await page.goto(`http://127.0.0.1:${port}/?name=${name}&node=${node + 1}`);
-  await until(`${name} has subscribed`, () => window.ports.length > 0);
+  await until(`${name} is present`, () => window.presence.length > 0);
   return window;
 }
+
+const shows = ({ page }: ChatWindow, selector: string, text: string) =>
+  expect.poll(() => page.textContent(selector), { timeout: 60_000 }).toBe(text);
 
 const linesOf = ({ page }: ChatWindow) => page.locator('li').allTextContents();
 
@@ -71,11 +80,13 @@ async function chat(browser: Browser, { directory, ports }: Running): Promise<vo
   await until('the room is on its node', async () => (await ownerOfRoom()) === owner, 60_000);
   // Ada's node dies with the room. She moves to the next, so the two never share a node.
   const [next, third] = [(owner + 1) % 3, (owner + 2) % 3];
-  const [ada, grace] = await Promise.all([
-    openWindow(browser, ports['8080'] ?? '', 'Ada', owner),
-    openWindow(browser, ports['8080'] ?? '', 'Grace', third),
-  ]);
+  const ada = await openWindow(browser, ports['8080'] ?? '', 'Ada', owner);
+  const grace = await openWindow(browser, ports['8080'] ?? '', 'Grace', third);
   const windows = [ada, grace];
+  for (const window of windows) await shows(window, '#present', 'Here: Ada, Grace');
+  await grace.page.fill('input', 'h');
+  await shows(ada, '#typing', 'Grace is typing…');
+  expect(await grace.page.textContent('#typing')).toBe('');
   const allShow = (count: number) =>
     until(`both windows show ${count} messages`, async () =>
       (await Promise.all(windows.map(linesOf))).every((lines) => lines.length >= count),
@@ -89,7 +100,7 @@ async function chat(browser: Browser, { directory, ports }: Running): Promise<vo
     sent.push(...(await Promise.all(windows.map((each) => write(each, `message ${round}`)))));
     if (round === KILL_ROUND) process.kill(pid, 'SIGKILL');
   }
-  await until('every call is answered', () => ada.answered + grace.answered >= sent.length);
+  await allShow(sent.length);
   // A doubled message would come before this one.
   sent.push(await write(grace, 'bye'));
   await until('both windows show the last message', async () =>
@@ -105,20 +116,46 @@ async function chat(browser: Browser, { directory, ports }: Running): Promise<vo
   const portOf = (node: number) => ports[HTTP_PORTS[node] ?? ''];
   expect([ada.ports[0], grace.ports[0]]).toEqual([portOf(owner), portOf(third)]);
   expect([portOf(next), portOf(third)]).toContain(ada.ports.at(-1));
+  expect([ada.presence, grace.presence]).toEqual([['Ada', 'Ada,Grace'], ['Ada,Grace']]);
   // A reloaded window reads the same messages from the room's storage.
   await ada.page.reload();
   await allShow(lines.length);
   expect(await linesOf(ada)).toEqual(lines);
+  for (const window of windows) await shows(window, '#present', 'Here: Grace, Ada');
+
+  const sockets = windows.map((each) => each.ports.length);
+  await deployShouting(directory, [portOf(next), portOf(third)]);
+  await until('the room shouts', async () => {
+    await write(grace, 'louder');
+    return (await linesOf(ada)).includes('Grace: LOUDER');
+  });
+  expect(windows.map((each) => each.ports.length)).toEqual(sockets);
+  await ada.page.close();
+  await shows(grace, '#present', 'Here: Grace');
+}
+
+/** Makes the change that the tutorial describes, and starts another server. */
+async function deployShouting(directory: string, nodePorts: readonly unknown[]): Promise<void> {
+  const file = join(directory, 'chat/actors/room.ts');
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replace('text, at:', 'text: text.toUpperCase(), at:'),
+  );
+  const urls = nodePorts.map((port) => `http://127.0.0.1:${port}`);
+  const options = { cwd: directory, env: { ...process.env, PORT: '0' } };
+  const server = spawn(join(directory, 'node'), ['chat/server.ts', ...urls], options);
+  onTestFinished(() => void server.kill());
+  await once(server.stdout, 'data');
 }
 
 withChromium('the chat tutorial', () => {
-  it('has a room of at most 30 lines', () => {
-    const room = readFileSync(join(root, 'examples/chat/room.ts'), 'utf8');
-    expect(room.trimEnd().split('\n').length).toBeLessThanOrEqual(30);
+  it('has a room of at most 40 lines', () => {
+    const room = readFileSync(join(root, 'examples/chat/actors/room.ts'), 'utf8');
+    expect(room.trimEnd().split('\n').length).toBeLessThanOrEqual(40);
   });
 
   withNats.it(
-    "loses and doubles no message when the room's owner is killed",
+    'keeps its messages and who is present through a killed owner, a reload and a deploy',
     { ...NIGHTLY, timeout: 360_000 },
     async () => {
       const browser = await openBrowser();

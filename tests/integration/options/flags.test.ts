@@ -98,7 +98,7 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
       WORKFLOWS: file('deployed'),
       SCENARIO: join(root, 'tests/fixtures/scenario/counter.scenario.ts'),
       POLICY: join(dataDir, 'policy.cedar'),
-      ACTOR: join(root, 'examples/chat/room.ts'),
+      ACTOR: join(root, 'examples/chat/actors/room.ts'),
       SKILL: file('basket'),
       CONFIG: file('config'),
       PACKAGE: file('basket.skein.json'),
