@@ -4,6 +4,7 @@ import {
   encodedJsonOf,
   type Failure,
   failure,
+  isPacked,
   type Json,
   keepEncoded,
   LIMITS,
@@ -27,8 +28,10 @@ const bytesOf = (value: unknown): number =>
   bytesInBatch([0, encodedJsonOf(value as Json).text]) + ENVELOPE_BYTES;
 
 /** Returns the output of a call in the form of `encodeValue`, which tools and children already use. */
-export const encodedOutput = (via: CommandRoute | undefined, output: Json): Json =>
-  via === 'tool' || via === 'workflow' ? output : escaped(output);
+export function encodedOutput(via: CommandRoute | undefined, output: Json): Json {
+  if (via === 'tool' || via === 'workflow') return output;
+  return via === 'actor' && isPacked(output) ? (output.value as Json) : escaped(output);
+}
 
 /** Keeps plain JSON that resembles an encoded value from being decoded. */
 function escaped(json: Json): Json {

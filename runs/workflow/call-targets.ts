@@ -19,6 +19,7 @@ import {
   LIMITS,
   limitsIn,
   NO_USAGE,
+  packValue,
   plainCopy,
   type Result,
   roundedMs,
@@ -180,7 +181,7 @@ export class CallTargets {
       return (
         this.#loadDeployed(via === 'runs' && fieldOf(input, 'workflow')) ?? this.#aboutRuns(command)
       );
-    const plain = plainInput(command);
+    const plain = plainInput(command, via === 'actor' ? withPackedInput : undefined);
     if (!plain.ok) return plain;
     if (via === 'callback') return this.#callback(plain.value);
     if (via === 'actor') return this.#actor(target, plain.value);
@@ -506,10 +507,19 @@ export class CallTargets {
   }
 }
 
-/** Skills, actors and host calls take only JSON. Fails with VALUE_UNSUPPORTED. */
-export function plainInput({ input, target }: Pick<Command, 'input' | 'target'>): Result<Json> {
+/** Gives the input in a call of an actor the form that actors use. */
+const withPackedInput = (call: unknown): unknown =>
+  typeof call === 'object' && call !== null && 'input' in call
+    ? { ...call, input: packValue(call.input) }
+    : call;
+
+/** Skills and host calls take only JSON, and `convert` can make a value that. Fails with VALUE_UNSUPPORTED. */
+export function plainInput(
+  { input, target }: Pick<Command, 'input' | 'target'>,
+  convert = (value: unknown): unknown => value,
+): Result<Json> {
   if (!JSON.stringify(input).includes(`"${VALUE_TAG}"`)) return success(input);
-  const copied = plainCopy(decodeValue(input));
+  const copied = plainCopy(convert(decodeValue(input)));
   if (copied.ok) return success(copied.value as Json);
   const { pointer, found } = copied.mismatch;
   return failure('VALUE_UNSUPPORTED', { of: `the input of ${target}`, pointer, found });

@@ -1,4 +1,4 @@
-/** Connections to an actor in a user's scenario with faults. */
+/** Connections to an actor, and its rich values, in a user's scenario. */
 import { expect, it } from 'vitest';
 import { builtApplication } from '../support/scenarios.ts';
 import { FULL } from '../support/tiers.ts';
@@ -37,7 +37,7 @@ function setUp() {
 
 it('keeps calls in order, and ends each connection once, while a node crashes', async () => {
   const faults = [
-    { fault: 'slow-calls', actorKind: 'room', atMs: 0, forMs: 3_000, delayMs: 300 },
+    { fault: 'slow-calls', actorKind: 'room', atMs: 0, forMs: 3_000 },
     { fault: 'crash-node', atMs: 900, forMs: 1_000 },
   ];
   const report = await sweep(setUp, { faults, clients: 4 });
@@ -53,4 +53,14 @@ it('does so under the default faults on three nodes', FULL, async () => {
     last: 6,
   });
   expect(report.failures).toEqual([]);
+});
+
+it('passes a Date and a Set between a client, a workflow and two actors', async () => {
+  const day = new Date(86_400_000);
+  const load = async (app) =>
+    expect(await (await app.start('keep', day)).result()).toEqual({
+      days: new Set([day]),
+      woken: day,
+    });
+  expect((await sweep(() => ({ load }))).failures).toEqual([]);
 });

@@ -2,6 +2,7 @@
 
 import type { MessageFault } from '../../../chaos/index.ts';
 import { type FaultScope, isInScope, sleep } from '../../../contracts/index.ts';
+import type { AnyDurableActor, RemoteActorClient } from '../../actor.ts';
 import type { RunHandle } from '../../app.ts';
 import { requireArgument } from '../expectation.ts';
 import { subscribersIn } from './releases.ts';
@@ -23,6 +24,18 @@ export interface ObservedAppParts {
 
 /** A sender that has missed its acknowledgement repeats within this time. */
 const REPEAT_MS_MAX = 2_000;
+
+const invoke = (calls: object, method: string, args: readonly unknown[]): Promise<unknown> =>
+  Reflect.apply(Reflect.get(calls, method), undefined, args);
+
+const intercepted = <Calls extends object>(
+  calls: Calls,
+  send: (method: string, args: readonly unknown[]) => Promise<unknown>,
+): Calls =>
+  new Proxy(calls, {
+    get: (target, method) =>
+      Reflect.get(target, method) && ((...args: unknown[]) => send(String(method), args)),
+  });
 
 export class ObservedApps {
   /** The number of requests that have reached a run or an actor. */
@@ -50,18 +63,7 @@ export class ObservedApps {
         return this.#run(who, tenant, id) as never;
       },
       run: (id) => this.#run(who, tenant, id) as never,
-      actor: (kind, key) => {
-        const actor = app().actor(kind, key);
-        const send = (method: string, args: readonly unknown[]): Promise<unknown> =>
-          this.#send(who, [{ tenant, actorKind: kind }], `call ${kind}/${key}.${method}`, () =>
-            Reflect.apply(Reflect.get(app().actor(kind, key).call, method), undefined, args),
-          ).then(this.#count);
-        const call = new Proxy(actor.call, {
-          get: (target, method) =>
-            Reflect.get(target, method) && ((...args: unknown[]) => send(String(method), args)),
-        });
-        return { ...actor, call } as never;
-      },
+      actor: (kind, key) => this.#actor(who, tenant, kind, key) as never,
       publish: async (name, payload, options) => {
         const started = subscribersIn(stage.releases, name).map((workflow) => ({
           tenant,
@@ -100,6 +102,35 @@ export class ObservedApps {
   async pauseSchedules(): Promise<void> {
     for (const { tenant, id } of this.#schedules.values())
       await this.#parts.appOf(tenant).schedules.pause(id);
+  }
+
+  #actor(
+    who: string,
+    tenant: string,
+    kind: string,
+    key: string,
+  ): RemoteActorClient<AnyDurableActor> {
+    const actor = (): RemoteActorClient<AnyDurableActor> =>
+      this.#parts.appOf(tenant).actor(kind, key);
+    const name = `${kind}/${key}`;
+    return {
+      ...actor(),
+      call: intercepted(actor().call, (method, args) =>
+        this.#send(who, [{ tenant, actorKind: kind }], `call ${name}.${method}`, () =>
+          invoke(actor().call, method, args),
+        ).then(this.#count),
+      ),
+      connect: (options) => {
+        this.#parts.timeline.add(who, `connect to ${name}`);
+        this.requests++;
+        const connection = actor().connect(options);
+        // A connection neither repeats nor reorders its calls, so the faults of messages leave them alone.
+        const call = intercepted(connection.call, (method, args) =>
+          this.#record(who, `call ${name}.${method}`, () => invoke(connection.call, method, args)),
+        );
+        return Object.assign(Object.create(connection), { call });
+      },
+    };
   }
 
   #run(who: string, tenant: string, id: string): RunHandle {

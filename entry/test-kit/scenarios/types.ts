@@ -4,7 +4,7 @@ import type { PlannedFault } from '../../../chaos/index.ts';
 import type { TenantClient, TenantSettings, TenantTriggers } from '../../app.ts';
 import type { Duration, Tools, Workflow } from '../../workflow.ts';
 
-/** The part of `skein/app` that a scenario uses, for one tenant. A simulation does not serve streams or tokens. */
+/** The part of `skein/app` that a scenario uses, for one tenant. A simulation serves connections, but no streams, subscriptions or tokens. */
 export interface ScenarioApp<Workflows = Workflow>
   extends Pick<TenantClient<Workflows>, 'start' | 'run' | 'actor' | 'publish'> {
   readonly schedules: Pick<TenantTriggers['schedules'], 'set' | 'get' | 'delete'>;

@@ -16,12 +16,14 @@ import { type Scenario, SWEPT_MS } from './scenario.ts';
 import { Services } from './services.ts';
 import { simulate, type Trace } from './simulate.ts';
 import { deploySubscribers } from './subscribers.ts';
+import { Visitors } from './visitors.ts';
 
 /** What an operation acts on. */
 export interface World {
   readonly fleet: Fleet;
   readonly client: Client;
   readonly services: Services;
+  readonly visitors: Visitors;
   readonly history: History;
   readonly time: SimulatedTime;
   readonly sleep: (ms: number) => Promise<void>;
@@ -65,7 +67,15 @@ export async function execute(
     };
     const fleet = startFleet({ history, releases, services, start, onHit });
     const client = new Client(fleet, history, time, traceOf('client'));
-    const world = { fleet, client, services, history, time, sleep: (ms) => sleep(time.timers, ms) };
+    const world = {
+      fleet,
+      client,
+      services,
+      visitors: new Visitors(),
+      history,
+      time,
+      sleep: (ms) => sleep(time.timers, ms),
+    };
     await play(world, releases, traceOf('operation'));
     await readPermits(world);
     return violationsIn(history);
@@ -93,6 +103,7 @@ async function play(world: World, { subscribers }: Releases, trace: Trace): Prom
     await settle(world);
   }
   if (hasTills) await settleTills(world);
+  await world.visitors.settle(world);
   if (hasSubscribers) await awaitSweeps(world);
 }
 

@@ -109,6 +109,15 @@ export class Fleet {
     }
   }
 
+  /** Returns the randomness of one client's connection, and the nodes for its sockets, which may be down. */
+  forConnections(name: string) {
+    const { fleet } = this.#simulation;
+    const random = this.#simulation.random.fork(name);
+    const nextNode = (): NodeProcess =>
+      [...fleet.nodes.values()][Math.floor(random.next() * fleet.nodes.size)];
+    return { random, nextNode };
+  }
+
   /** A node that drains still answers queries, and still deletes finished runs. */
   async anyReader(): Promise<SkeinNode> {
     return this.#draining ?? this.anyNode();

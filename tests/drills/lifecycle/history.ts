@@ -9,6 +9,7 @@ import type {
 } from '../../../contracts/index.ts';
 import type { RunReport } from '../../../runs/index.ts';
 import { type Job, rootOf, type Scenario } from './scenario.ts';
+import type { LobbyRecord, Visit } from './visitors.ts';
 
 export interface Period {
   readonly fromMs: number;
@@ -136,6 +137,9 @@ export class History {
   readonly listed: ListedWork[] = [];
   /** How often each piece of work has taken effect in the end. */
   readonly booked = new Map<string, number>();
+  readonly visits: Visit[] = [];
+  /** Set at the end of a scenario that has visits. */
+  lobby: LobbyRecord | undefined;
   /** Each run of a subscriber has one entry. */
   readonly events: HandledEvent[] = [];
   /** The correlation ID and the tool of each permit that the audit log of any node has in the end. */

@@ -318,5 +318,14 @@ export const OPERATIONS = {
     apply: ({ fleet }, { node, ms, release, hasInvoice }) =>
       fleet.takeDown(node, 'close', ms, { release, hasInvoice }),
   }),
+  visit: define({
+    weight: 2,
+    draw: (draws) => ({
+      ending: draws.pick(['stays', 'leaves', 'is kicked', 'vanishes']),
+      calls: draws.between(1, 6),
+      gapMs: draws.pick([0, 300, 4_000]),
+    }),
+    apply: (world, args) => world.visitors.visit(world, args),
+  }),
   ...REPAIR_OPERATIONS,
 };

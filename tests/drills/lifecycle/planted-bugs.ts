@@ -54,6 +54,19 @@ const servesNewestFirst = misreading(({ id }) => ({ priority: Number(id.slice(1)
 const reversesAcceptance = withNode((node) => ({
   query: reporting(node, ({ run }) => ({ run: { ...run, startedAtMs: -run.startedAtMs } })),
 }));
+const visit = (ending: string): Operation => ({ kind: 'visit', ending, calls: 2, gapMs: 0 });
+const reportsClosedSockets = withNode(({ gateway }) => {
+  const report = gateway.reportConnections.bind(gateway);
+  gateway.reportConnections = ({ actors, ...rest }) =>
+    report({ ...rest, actors: actors.map((actor) => ({ ...actor, open: [1, 2] })) });
+  return {};
+});
+const callsTwice = withNode((node) => ({
+  askExposed: async ({ idempotencyKey: _, ...message }) => {
+    await node.askExposed(message);
+    return node.askExposed(message);
+  },
+}));
 const keepsFirstResult = withOptions(({ tools }) => {
   let first: unknown;
   return { tools: { ...tools, charge: (input, ctx) => (first ??= tools.charge(input, ctx)) } };
@@ -316,6 +329,8 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
   ),
   eventsArriveOnce: bug(publishesTwice, [starting('plain', 1, { kind: 'listen', isEarly: true })]),
   noEventIsMissed: bug(neverLooksBack, [starting('plain', 1, { kind: 'listen', isEarly: false })]),
+  connectionsEndOnce: bug(reportsClosedSockets, [visit('stays'), visit('vanishes')]),
+  connectionsKeepOrder: bug(callsTwice, [visit('leaves')]),
   faultsStayInScope: bug(ignoresTenantsOfFaults, [
     {
       kind: 'break calls',

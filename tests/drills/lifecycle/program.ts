@@ -44,7 +44,9 @@ export function drillProgram(parts: ProgramParts): Program {
     start: async (common, ports) => {
       try {
         const node = await start({ ...common, ...options }, { ...ports, ...REAL_RESTART_LIMITS });
-        for (const actor of actors) valueIn(await node.actors.register(actor));
+        // Only an exposed actor takes connections.
+        for (const actor of actors)
+          valueIn(await node.actors.register(actor, { expose: 'onConnect' in actor }));
         return success(node);
       } catch (thrown) {
         return failure('INTERNAL', { reason: reasonOf(thrown) });

@@ -5,6 +5,7 @@ import type { ToolContext, Tools } from '../../../entry/workflow.ts';
 import type { Call, HandledEvent, History } from './history.ts';
 import { type Deployment, SHIP_LIMITS } from './scenario.ts';
 import { tillOf } from './till.ts';
+import { lobby } from './visitors.ts';
 
 type Input = Pick<Call, 'path' | 'signal' | 'startedAtMs'> & { readonly ms?: number };
 
@@ -47,7 +48,9 @@ export class Services {
 
   /** Returns the actors that a node hosts beside `wallet`. */
   actorsOf(life: SimulatedLife) {
-    return this.#history.scenario.hasTills ? [tillOf(this.#history, this.#time, life)] : [];
+    const { hasTills, operations } = this.#history.scenario;
+    const tills = hasTills ? [tillOf(this.#history, this.#time, life)] : [];
+    return operations.some(({ kind }) => kind === 'visit') ? [...tills, lobby] : tills;
   }
 
   #notify(event: HandledEvent): null {

@@ -224,11 +224,16 @@ class SeedSimulation {
     this.#own.noteActivity();
     const kind = this.#prepared.actorKinds.get(source);
     const { key, cause } = (kind === undefined ? {} : input) as Partial<TurnInput>;
-    if (cause?.kind !== 'message' && cause?.kind !== 'reminder') return () => undefined;
-    const name = cause.kind === 'message' ? cause.type : `reminder ${cause.name}`;
+    if (!cause || !['message', 'reminder', 'connection'].includes(cause.kind))
+      return () => undefined;
+    const name =
+      cause.kind === 'message'
+        ? cause.type
+        : `${cause.kind === 'reminder' ? 'reminder ' : ''}${cause.name}`;
+    const given = cause.kind === 'connection' ? cause.connection.identity : cause.payload;
     const ended = this.#timeline.begin(
       `${kind}/${key}`,
-      `${name}(${shown(cause.payload ?? undefined)})`,
+      `${name}(${shown(given ?? undefined)})`,
       name,
     );
     return (ending) => ended(outcomeOfTurn(ending));

@@ -2,6 +2,7 @@
 import type { History } from '../history.ts';
 import * as actorRepairs from './actor-repairs.ts';
 import * as audit from './audit.ts';
+import * as connections from './connections.ts';
 import * as effects from './effects.ts';
 import * as events from './events.ts';
 import * as failureEvents from './failure-events.ts';
@@ -36,6 +37,7 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...traces,
   ...audit,
   ...actorRepairs,
+  ...connections,
   ...failureEvents,
   ...faultScopes,
   ...liveness,
