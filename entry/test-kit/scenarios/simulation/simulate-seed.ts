@@ -15,6 +15,7 @@ import {
   type FaultScope,
   sleep,
   type TurnInput,
+  unpackValue,
   valueIn,
 } from '../../../../contracts/index.ts';
 import type { Ending, RunFrame } from '../../../../sandbox/index.ts';
@@ -233,7 +234,7 @@ class SeedSimulation {
     const given = cause.kind === 'connection' ? cause.connection.identity : cause.payload;
     const ended = this.#timeline.begin(
       `${kind}/${key}`,
-      `${name}(${shown(given ?? undefined)})`,
+      `${name}(${shown(unpackValue(given) ?? undefined)})`,
       name,
     );
     return (ending) => ended(outcomeOfTurn(ending));
@@ -263,5 +264,5 @@ function outcomeOfTurn(ending: Ending): string {
   if (ending.kind !== 'value') return `fails: ${ending.kind}`;
   const { reply, stopped } = ending.value as { reply?: unknown; stopped?: object };
   if (stopped) return `stops: ${shown(stopped)}`;
-  return reply === null ? 'returns' : `returns ${shown(reply)}`;
+  return reply === null ? 'returns' : `returns ${shown(unpackValue(reply))}`;
 }

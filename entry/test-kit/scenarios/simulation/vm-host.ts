@@ -57,7 +57,8 @@ class VmHost {
   readonly #process: SimulatedProcess;
   /** The realms of resident packages that no run is using. */
   readonly #resident = new Map<string, Realm>();
-  #source = '';
+  /** The modules by compartment. The actors of one deployment share a host. */
+  readonly #sources = new Map<number, string>();
   #current: { readonly run: number; readonly deliver: (answer: AnswerFrame) => void } | undefined;
   #waits: TimerHandle | undefined;
 
@@ -77,7 +78,7 @@ class VmHost {
   }
 
   #receive(frame: NodeFrame): void {
-    if (frame.kind === 'module') this.#source = frame.source;
+    if (frame.kind === 'module') this.#sources.set(frame.compartment ?? 0, frame.source);
     else if (frame.kind === 'run') this.#run(frame);
     else if (frame.run === this.#current?.run) this.#current.deliver(frame);
   }
@@ -91,12 +92,13 @@ class VmHost {
     this.#waits?.cancel();
     // The node then sends the calls of the batch one by one.
     if (frame.batch || frame.calls) return done({ kind: 'value', value: [] });
-    const onEnd = this.#parts.onRun(frame, this.#source);
+    const source = this.#sources.get(frame.compartments?.[0] ?? 0) ?? '';
+    const onEnd = this.#parts.onRun(frame, source);
     const end = (ending: Ending): void => {
       onEnd(ending);
       done(ending);
     };
-    const script = this.#parts.code.scriptOf({ source: this.#source, entry });
+    const script = this.#parts.code.scriptOf({ source, entry });
     if (!script) return end({ kind: 'refused', reason: 'a simulation cannot load this module' });
     const invalid = judgeInput(frame);
     if (invalid) return end(invalid);
