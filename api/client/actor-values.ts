@@ -1,6 +1,9 @@
 /** Converts the values that a client exchanges with actors. */
-import { packValue, unpackValue } from '../../contracts/values/actor-values.ts';
-import { UnsupportedValueError } from '../../contracts/values/rich-values.ts';
+import {
+  packValue,
+  UnsupportedValueError,
+  unpackValue,
+} from '../../contracts/values/actor-values.ts';
 import { invalidArgument, requestBody } from './http-error.ts';
 
 export { unpackValue };

@@ -24,8 +24,7 @@ export async function* readMessages(connection: Connection, request: StreamReque
   const url = connection.baseOf(request.url);
   const isBrowser = 'document' in globalThis || 'WorkerGlobalScope' in globalThis;
   const prefersWebSocket = transport === 'websocket' || (transport === undefined && isBrowser);
-  // The WebSocket of Node.js cannot use a forward proxy.
-  if (prefersWebSocket && !hasProxy(url)) {
+  if (prefersWebSocket && canOpenWebSocket(url)) {
     let hasMessages = false;
     for await (const messages of fromAnyRelease({ ...request, url })) {
       hasMessages = true;
@@ -68,6 +67,10 @@ async function* fromEventStream(connection: Connection, request: StreamRequest):
     if (texts.length > 0) yield texts.splice(0).map((text) => JSON.parse(text));
   }
 }
+
+/** The WebSocket of Node.js cannot use a forward proxy. */
+export const canOpenWebSocket = (url: string): boolean =>
+  typeof WebSocket !== 'undefined' && !hasProxy(url);
 
 export function openWebSocket(url: string, path: string, credential: string): WebSocket {
   // A subprotocol cannot hold other characters. The server explains why it refuses the rest.

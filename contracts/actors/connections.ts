@@ -93,4 +93,5 @@ export function connectionEnded(actor: string, closeReason: string | undefined):
   return { ok: false, error: { ...error, retryable: closeReason === undefined } };
 }
 
+/** Returns the part of a connection's ID that stays when its client opens it again. */
 export const connectionNameOf = (id: string): string => id.split('.', 1)[0] ?? '';

@@ -7,6 +7,8 @@
 import { DEPTH_MAX } from './plain-json.ts';
 import { decodeValue, encodeValue, VALUE_TAG } from './rich-values.ts';
 
+export { UnsupportedValueError } from './rich-values.ts';
+
 /** Returns whether some JSON is the form of a value that is more than JSON. */
 export const isPacked = (json: unknown): json is { readonly value: unknown } =>
   typeof json === 'object' &&

@@ -25,15 +25,13 @@ type MethodOf<Actor> = Actor extends { readonly methods: infer Methods }
  */
 export interface DurableContext<Events = NoSchemas>
   extends Omit<SkillContext, 'emit'>,
-    Omit<TurnContext, 'publish' | 'send' | 'runs'> {
+    Omit<TurnContext, 'publish' | 'send'> {
   /** Skein always sets this and the next two members. They are untyped here, so that a test's own context can leave them out. */
   readonly identity?: Untyped;
   /** It is typed in {@link TypedActorContext}. */
   readonly connectionId?: Untyped;
   /** It is typed in {@link TypedActorContext}. */
   readonly connections?: Untyped;
-  /** Starts, signals and cancels runs, and publishes the tenant's events. `publish` is typed in {@link TypedActorContext}. */
-  readonly runs: Omit<TurnContext['runs'], 'publish'> & { readonly publish?: Untyped };
   /** Publishes one of the declared `events` to the actor's subscribers. */
   readonly publish: <Type extends keyof Events & string>(
     type: Type,
@@ -74,7 +72,12 @@ type InputFor<Declared, Given> = Declared extends { readonly accepts: infer Acce
  * An actor's `ctx.runs`, which checks the input and the signals of a workflow that is given by its definition.
  * @ownMembers
  */
-export interface TypedActorRuns extends Omit<TurnContext['runs'], 'start' | 'signal'> {
+export interface TypedActorRuns extends Omit<TurnContext['runs'], 'start' | 'signal' | 'publish'> {
+  /**
+   * Publishes an event of the tenant, which starts its subscribers and wakes the runs that wait for it. An event
+   * with the name and `id` of an earlier one is dropped. Default: each call has an ID of its own.
+   */
+  readonly publish: (name: string, payload?: unknown, options?: { readonly id?: string }) => void;
   /**
    * Starts a run after the turn is committed.
    * @signature (workflow: Workflow | string, input: Input, options?: StartOptions): void

@@ -1,7 +1,6 @@
 /** Opens the WebSockets of one connection, on the nodes and with the credentials of a client. */
-import { hasProxy } from '../../../host/proxy-route.ts';
 import type { ActorAddress, Connection } from '../connection.ts';
-import { openWebSocket } from '../event-transports.ts';
+import { canOpenWebSocket, openWebSocket } from '../event-transports.ts';
 import { invalidArgument, SkeinHttpError } from '../http-error.ts';
 import { queryOf, randomId } from '../request-parts.ts';
 import { withIdInQuery } from '../request-target.ts';
@@ -35,7 +34,7 @@ export class WebSocketTransport implements ConnectionTransport {
 
   /** Throws ARGUMENT_INVALID if this runtime cannot open the WebSocket. */
   constructor(connection: Connection, actor: ActorAddress) {
-    if (typeof WebSocket === 'undefined' || hasProxy(connection.url)) {
+    if (!canOpenWebSocket(connection.url)) {
       const found = 'a runtime without WebSocket, or behind a forward proxy';
       throw invalidArgument(
         'connect',

@@ -9,7 +9,6 @@ import {
 import type { Row } from '../../../store/index.ts';
 import { FIELD, withPrefix } from '../storage/fields.ts';
 import { type RowView, readField } from '../storage/row-view.ts';
-import type { FailedMessage } from '../turn-causes.ts';
 
 /** The value of a `connection` field. */
 export interface StoredConnection extends ConnectionFacts, ConnectionSocket, OpenedConnection {
@@ -55,7 +54,7 @@ export const connectionRow = (key: string, connection: StoredConnection, nowMs: 
 
 /**
  * Returns the rows that replace a connection with a message for `onDisconnect`. That is stored like a durable message
- * which waits for its retry, so it is retried, shown and repaired like one.
+ * which waits for its retry (`FailedMessage`), so it is retried, shown and repaired like one.
  */
 export function disconnectionRows(
   key: string,
@@ -71,7 +70,7 @@ export function disconnectionRows(
     failures: 0,
     retryAtMs: nowMs,
     reason: 'it waits for its first attempt',
-  } satisfies Record<keyof Omit<FailedMessage, 'origin' | 'isPublished'>, unknown>;
+  };
   return [
     [key, fieldOf(connection.id), null],
     [key, FIELD.failedMessage + connection.id, JSON.stringify(message), nowMs],

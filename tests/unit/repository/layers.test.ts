@@ -99,6 +99,7 @@ const DIRECT_IMPORTS = new Set([
   'api/app/tools/serve-tools.ts > contracts/runs/tool-protocol.ts',
   'api/app/tools/serve-tools.ts > host/async-context.ts',
   'api/app/tools/serve-tools.ts > runs/code/describe-function.ts',
+  'api/client/actor-values.ts > contracts/values/actor-values.ts',
   'api/client/http-error.ts > contracts/text/nearest.ts',
   'api/client/http-error.ts > contracts/values/stringify-json.ts',
   'api/app/chat-chunks.ts > contracts/runs/run-stream.ts',
