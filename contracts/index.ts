@@ -22,6 +22,8 @@ export type {
 export { type Address, formatAddress, parseAddress } from './actors/address.ts';
 export {
   type ActorSockets,
+  type ClientEvent,
+  type ClientEventBatch,
   CONNECTION_REPORT_MS,
   type ConnectionFacts,
   type ConnectionOpening,

@@ -67,7 +67,12 @@ export function getActor<Actor extends AnyDurableActor>(
  * const events = { said: typed<{ text: string }>() };
  */
 export function typed<T = undefined>(): StandardSchema<T> {
-  return { '~standard': { version: 1, validate: (value) => ({ value }) } };
+  const standard = {
+    version: 1,
+    vendor: 'skein',
+    validate: (value: unknown) => ({ value }),
+  } as const;
+  return { '~standard': standard };
 }
 
 /**
@@ -150,6 +155,13 @@ const OPTIONS: Readonly<Record<keyof AnyDurableActor, Rule>> = {
   input: OBJECT,
   events: OBJECT,
   transientEvents: OBJECT,
+  clientEvents: [
+    'a list of up to 100 names of transientEvents',
+    (value) =>
+      Array.isArray(value) &&
+      value.length <= 100 &&
+      value.every((name) => typeof name === 'string'),
+  ],
   identity: SCHEMA,
   methods: [
     'an object with 1 to 100 methods',
@@ -204,6 +216,7 @@ function problemOf(definition: unknown): string | undefined {
     input = {},
     events = {},
     transientEvents = {},
+    clientEvents = [],
     methods,
     readOnly = [],
     migrations = {},
@@ -215,6 +228,11 @@ function problemOf(definition: unknown): string | undefined {
   const twice = Object.keys(transientEvents).find((name) => Object.hasOwn(events, name));
   if (twice !== undefined)
     return `${twice} is in both events and transientEvents, so a client could not tell them apart`;
+  const checked = clientEvents.find(
+    (name) => transientEvents[name]?.['~standard'].vendor !== 'skein',
+  );
+  if (checked !== undefined)
+    return `clientEvents names ${checked}, so transientEvents.${checked} must be typed(). No code runs for a client's event, so to validate one, send it from a read-only method instead`;
   const missing = readOnly.find((name) => !Object.hasOwn(methods, name));
   if (missing !== undefined) return `readOnly names ${missing}, which is no method`;
   const unused = Object.keys(migrations).find((to) => Number(to) < 2 || Number(to) > version);

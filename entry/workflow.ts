@@ -140,7 +140,12 @@ export function workflow(
  * const signals = { approval: typed<boolean>(), checkout: typed() };
  */
 export function typed<T = undefined>(): StandardSchema<T> {
-  return { '~standard': { version: 1, validate: (value) => ({ value }) } };
+  const standard = {
+    version: 1,
+    vendor: 'skein',
+    validate: (value: unknown) => ({ value }),
+  } as const;
+  return { '~standard': standard };
 }
 
 /** Thrown by a call or a wait because the run is being cancelled or has ended. */

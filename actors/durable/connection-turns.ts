@@ -1,12 +1,14 @@
 /** Decides whether a message of a connection needs a turn, and records the connection that a turn has accepted. */
 import type { VirtualContext } from '../../cluster/index.ts';
 import {
+  type ConnectionFacts,
   connectionEnded,
   type Failure,
   failure,
   invariant,
   type Json,
   LIMITS,
+  type OpenedConnection,
   type Result,
   success,
   type TurnCause,
@@ -34,18 +36,18 @@ export function resume(
   ctx: VirtualContext,
 ): Result<Json> | undefined {
   const stored = ctx.connections?.namedLike(opening.id);
-  return stored && (refuseEnded(actor, stored.id, ctx) ?? open(opening, stored.identity, ctx));
+  return stored && (refuseEnded(actor, stored.id, ctx) ?? open(opening, stored, ctx));
 }
 
 /** Records a new connection. The reply of its turn is its identity, as the actor's schema has returned it. */
 export function accept(
   skill: string,
   opening: Opening,
-  { reply }: TurnOutput,
+  { reply, clientEvents }: TurnOutput,
   ctx: VirtualContext,
 ): Result<Json> {
   const [bytes, bytesMax] = [Buffer.byteLength(JSON.stringify(reply)), LIMITS.actorIdentityBytes];
-  if (bytes <= bytesMax) return open(opening, reply ?? undefined, ctx);
+  if (bytes <= bytesMax) return open(opening, { identity: reply ?? undefined, clientEvents }, ctx);
   const mismatch = { found: `${bytes} bytes`, expected: `at most ${bytesMax} bytes` };
   return failure('SKILL_OUTPUT_INVALID', { skill, pointer: '/identity', ...mismatch });
 }
@@ -59,10 +61,14 @@ export function createsActor(output: TurnOutput, cause: TurnCause): boolean {
 
 function open(
   opening: Opening,
-  identity: Json | undefined,
+  {
+    identity,
+    clientEvents,
+  }: Pick<ConnectionFacts, 'identity'> & Pick<OpenedConnection, 'clientEvents'>,
   { connections }: VirtualContext,
 ): Result<Json> {
   invariant(connections, 'a node gives each turn the connections of its actor');
   const { id, connectedAtMs } = opening;
-  return success({ ...connections.open({ id, identity, connectedAtMs }, opening) });
+  const opened = connections.open({ id, identity, connectedAtMs, clientEvents }, opening);
+  return success({ ...opened, clientEvents: [...(opened.clientEvents ?? [])] });
 }

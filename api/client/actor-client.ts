@@ -124,6 +124,7 @@ export function actorClientOf<Actor extends AnyDurableActor>(
       },
       call: methodsOf<Actor>((message, given) => opened.call(message, given)),
       events: (given) => opened.events(given) as ReturnType<ActorConnection<Actor>['events']>,
+      broadcast: (type, ...[payload]) => opened.broadcast(type, payload),
       close: () => opened.close(),
     };
   };

@@ -44,6 +44,9 @@ export const ACTOR_CALLS_PATH = '/v1/actor-calls';
 /** Takes a gateway's report of the connections that it holds. */
 export const CONNECTIONS_PATH = '/v1/actor-connections';
 
+/** Takes the transient events that a client has sent on its connection. */
+export const CLIENT_EVENTS_PATH = '/v1/actor-client-events';
+
 /** Checks the policy for a client of the HTTP API, starts its run, and reports on it. */
 export const RUN_STARTS_PATH = '/v1/run-starts';
 

@@ -42,7 +42,10 @@ type Reader = (page: Result<SerialisedPage>) => void;
 /** A client does not learn who else gets an event. */
 function frameOf(event: TransientEvent): string {
   if ('closeReason' in event) return '';
-  const { position, type, payload, atMs } = event;
+  const { position, type, atMs } = event;
+  if ('from' in event)
+    return `${JSON.stringify({ position, type, atMs, from: event.from }).slice(0, -1)},"payload":${event.json}}`;
+  const { payload } = event;
   return JSON.stringify({ position, type, payload, atMs } satisfies TransientFrame);
 }
 

@@ -35,7 +35,7 @@ import {
 } from './auth.ts';
 import { CALLBACK_ROUTES, CallbackRoutes, isCallbackRequest } from './callbacks.ts';
 import { CLIENT_MODULE_PATH, sendClientModule } from './client-module.ts';
-import { askerOf } from './connections/connection-requests.ts';
+import { askerOf, relayOf } from './connections/connection-requests.ts';
 import type { ConnectionTarget } from './connections/serve-connection.ts';
 import { allowAnyOrigin, sendPreflight } from './cors.ts';
 import type {
@@ -487,6 +487,7 @@ export function createRouter(options: RouterOptions): Router {
             socket: calls.within((exchange) =>
               limits.bodyLimit(caller, exchange, ACTOR_CALL_BYTES),
             ),
+            relay: relayOf(tenants, session, target as ConnectionTarget),
             ask: askerOf(
               { perform, limits, tracing, clock: ports.clock },
               session,

@@ -74,6 +74,7 @@ interface Start {
   readonly after: number | undefined;
   readonly id?: string;
   readonly since?: number;
+  readonly clientEvents?: readonly string[];
 }
 
 export class Delivery implements ConnectionDelivery {
@@ -105,7 +106,7 @@ export class Delivery implements ConnectionDelivery {
   }
 
   /** Sends events until the subscriber leaves or the run ends, or returns the failure that ends the delivery. */
-  async run({ after, id, since }: Start): Promise<Failure | undefined> {
+  async run({ after, id, since, clientEvents }: Start): Promise<Failure | undefined> {
     const { caller, subscriber } = this.#request;
     const { clock, timers } = this.#ports;
     if (subscriber.signal.aborted) return undefined;
@@ -119,7 +120,7 @@ export class Delivery implements ConnectionDelivery {
         this.end(tokenExpired(scope)),
       );
     try {
-      await this.#sendPages();
+      await this.#sendPages(clientEvents);
       return this.#reason;
     } finally {
       this.#heartbeat?.cancel();
@@ -162,7 +163,7 @@ export class Delivery implements ConnectionDelivery {
     });
   }
 
-  async #sendPages(): Promise<void> {
+  async #sendPages(clientEvents: Start['clientEvents']): Promise<void> {
     const { caller, target, subscriber } = this.#request;
     const { signal } = this.#stopping;
     const { tenant } = caller;
@@ -180,20 +181,27 @@ export class Delivery implements ConnectionDelivery {
       if (!page.ok) return this.end(inSubscriberTerms(page, target));
       const { run, end } = page.value;
       if (run) source = { run, tenant };
-      if (!this.#isOpen) this.#open(page.value);
+      if (!this.#isOpen) this.#open(page.value, clientEvents);
+      // The first page lacks the transient events of a connection, which must not be overtaken.
+      if (since === undefined && this.#since !== undefined) continue;
       await this.#send(page.value);
       if (since === LATEST || this.#since !== LATEST) this.#since = page.value.since ?? this.#since;
       if (end && !signal.aborted) return subscriber.sendEnd(endFor(caller, end.error));
     }
   }
 
-  #open({ events, last, run }: SerialisedPage): void {
+  #open({ events, last, run }: SerialisedPage, clientEvents: Start['clientEvents'] = []): void {
     const { subscriber, connection } = this.#request;
     const first = events[0] ? events[0].sequence - 1 : last;
     const after = this.#after === undefined || this.#after < 0 ? first : this.#after;
     [this.#after, this.#isOpen] = [after, true];
     if (!connection) return subscriber.sendHeartbeat(after, run && last);
-    const opened: ConnectionOpened = { connection: this.#id ?? '', after, since: this.#since ?? 0 };
+    const opened: ConnectionOpened = {
+      connection: this.#id ?? '',
+      after,
+      since: this.#since ?? 0,
+      clientEvents,
+    };
     connection.socket.send(JSON.stringify(opened));
   }
 
@@ -219,7 +227,7 @@ export class Delivery implements ConnectionDelivery {
     const { target, connection } = this.#request;
     if (event.to !== undefined && event.to !== this.#id) return;
     if ('closeReason' in event) this.end(connectionEnded(nameOf(target), event.closeReason));
-    else if (event.except !== this.#id && this.#since !== LATEST)
+    else if (('from' in event ? event.from : event.except) !== this.#id && this.#since !== LATEST)
       connection?.socket.send(event.json);
   }
 }

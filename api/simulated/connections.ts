@@ -2,7 +2,8 @@
  * Carries the connections of a scenario to simulated nodes. The client and the gateway are the real ones, and only the
  * WebSocket between them is simulated. Each node is its own gateway, so a crash loses the sockets that it holds.
  */
-import type { ActorMessage } from '../../actors/index.ts';
+
+import { type ActorMessage, moduleKey } from '../../actors/index.ts';
 import type { SimulatedTime } from '../../chaos/environment/index.ts';
 import type { NodeProcess } from '../../chaos/index.ts';
 import type { Json, Random, TenantId } from '../../contracts/index.ts';
@@ -16,6 +17,7 @@ import type {
   SocketQuery,
 } from '../client/connections/transport.ts';
 import { SkeinHttpError } from '../client/http-error.ts';
+import { CLIENT_EVENTS_PATH } from '../control/protocol.ts';
 import type { Caller } from '../http/api-keys.ts';
 import type { CallSocket, ReceivedFrame } from '../http/connections/connection-calls.ts';
 import { problemOf } from '../http/responses.ts';
@@ -168,7 +170,9 @@ class SimulatedSocket implements ClientSocket {
     const target = { kind, key, ...query };
     const ask = (message: object) =>
       node.askExposed({ skill: kind, tenant, key, identity, ...message } as ActorMessage);
-    const connection = { target, socket, ask };
+    const relay = (batch: object) =>
+      post(CLIENT_EVENTS_PATH, { kind, key: moduleKey(caller.tenant, key), ...batch });
+    const connection = { target, socket, ask, relay };
     const failed = await gateway.serve({
       caller,
       target,

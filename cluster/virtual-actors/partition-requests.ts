@@ -3,6 +3,7 @@
 import {
   type ActorInspection,
   type ActorListing,
+  type ClientEventBatch,
   type ConnectionReport,
   type EndedSocket,
   errorOf,
@@ -17,7 +18,7 @@ import type { StoredState } from './actor-record.ts';
 import type { Backlog, Ticket } from './backlog.ts';
 import { type CensusPage, type CensusRequest, countPage } from './census.ts';
 import type { ConnectionLeases } from './connections/connection-leases.ts';
-import { openConnectionsIn } from './connections/connection-rows.ts';
+import { connectionNamedLike, openConnectionsIn } from './connections/connection-rows.ts';
 import { lastEventIn, readEvents } from './event-feed.ts';
 import { FAILURES_MIN, type FailingRows } from './failing-rows.ts';
 import { failingWorkIn } from './failing-work.ts';
@@ -49,6 +50,8 @@ export interface Requests {
     PolledPage,
   ];
   readonly $connections: readonly [ConnectionReport, readonly EndedSocket[]];
+  /** Passes a client's transient events to the other connections, unless its own has ended or the actor is paused. */
+  readonly $relay: readonly [ClientEventBatch, null];
   readonly $inspect: readonly [null, ActorInspection];
   readonly $list: readonly [
     { prefix: string; after: string; limit: number },
@@ -73,6 +76,7 @@ export interface Requests {
 const REQUESTS: ReadonlySet<string> = new Set<keyof Requests>([
   '$events',
   '$connections',
+  '$relay',
   '$inspect',
   '$list',
   '$search',
@@ -153,6 +157,7 @@ export class PartitionRequests {
   #serve(type: keyof Requests, key: string, payload: never): unknown {
     if (type === '$events') return this.#events(key, payload);
     if (type === '$connections') return this.#home.leases.report(payload);
+    if (type === '$relay') return this.#relay(key, payload);
     if (type === '$inspect') return this.#inspect(key);
     if (type === '$failing') return this.#failing(key, payload);
     if (type === '$search') return this.#search(payload);
@@ -189,6 +194,18 @@ export class PartitionRequests {
     waiters.delete(resolve);
     if (waiters.size === 0) this.#waiting.delete(key);
     return this.#home.partition.isHeld ? read() : undefined;
+  }
+
+  #relay(key: string, { from, events }: ClientEventBatch): null {
+    const view = this.#written(key);
+    const sender = connectionNamedLike(view, from);
+    if (sender?.id !== from || sender.closeReason !== undefined || isPaused(view)) return null;
+    this.#home.transient.add(
+      key,
+      events.map((event) => ({ ...event, from })),
+      lastEventIn(view),
+    );
+    return null;
   }
 
   #inspect(key: string): ActorInspection {

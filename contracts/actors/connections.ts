@@ -32,12 +32,14 @@ export interface OpenedConnection {
   readonly after: number;
   /** The position of a transient event. */
   readonly since: number;
+  /** The transient events that its client may send, as the actor has declared them when it accepted the connection. */
+  readonly clientEvents?: readonly string[] | undefined;
 }
 
 /** The client has closed the connection, it could not be reached any more, or the actor has closed it. */
 export type DisconnectReason = 'left' | 'lost' | 'closed';
 
-/** What a turn sends to connections. Without `to`, it is for all of them but `except`. */
+/** What a turn or a client sends to connections. Without `to`, it is for all of them but `except` or `from`. */
 export type TransientMessage =
   | {
       readonly type: string;
@@ -45,7 +47,20 @@ export type TransientMessage =
       readonly to?: string | undefined;
       readonly except?: string | undefined;
     }
-  | { readonly to: string; readonly closeReason: string };
+  | { readonly to: string; readonly closeReason: string }
+  | (ClientEvent & { readonly from: string; readonly to?: undefined });
+
+/** A transient event that a client sends to the other connections. No code has checked its payload, so that stays a text. */
+export interface ClientEvent {
+  readonly type: string;
+  readonly json: string;
+}
+
+/** The events of one connection. */
+export interface ClientEventBatch {
+  readonly from: string;
+  readonly events: readonly ClientEvent[];
+}
 
 /** A transient message on its way to the gateways. */
 export type TransientEvent = TransientMessage & {

@@ -251,6 +251,8 @@ export const TurnOutputSchema = Type.Object(
         ),
       ),
     ),
+    /** Set by the turn that accepts a connection: the transient events that its client may send. */
+    clientEvents: Type.Optional(Type.Array(safeName, { maxItems: 100 })),
     /** The connections to close, after those events. */
     closes: Type.Optional(Type.Array(Type.Object({ to: connectionId, closeReason: text }, closed))),
     /** The labels by which the actor is listed, if its code derives any. */

@@ -12,10 +12,12 @@ export interface ReceivedEvent {
   readonly sequence?: number;
   readonly type: string;
   readonly payload: unknown;
+  readonly from?: string;
 }
 
 export interface MemoryConnection {
   readonly facts: ConnectionFacts;
+  readonly clientEvents: readonly string[];
   readonly received: ReceivedEvent[];
   /** Set once the actor has closed it. */
   closeReason?: string;
@@ -31,8 +33,8 @@ export class MemoryConnections {
     return { id, connectedAtMs, ...(identity !== undefined && { identity }) };
   }
 
-  add(facts: ConnectionFacts): void {
-    this.#all.add({ facts, received: [] });
+  add(facts: ConnectionFacts, clientEvents: readonly string[] = []): void {
+    this.#all.add({ facts, clientEvents, received: [] });
   }
 
   get(id: string): MemoryConnection | undefined {
@@ -66,6 +68,18 @@ export class MemoryConnections {
       const close = closes.find(({ to }) => to === facts.id);
       if (close) connection.closeReason = close.closeReason;
     }
+  }
+
+  /** Delivers the event of an open connection's client to the others. */
+  relay(sender: MemoryConnection, type: string, payload: unknown): void {
+    const open = this.#open();
+    for (const each of open.includes(sender) ? open : [])
+      if (each !== sender)
+        each.received.push({
+          type,
+          payload: structuredClone(payload ?? null),
+          from: sender.facts.id,
+        });
   }
 
   #open(): readonly MemoryConnection[] {

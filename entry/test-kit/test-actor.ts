@@ -51,6 +51,7 @@ import {
 import { GrantSchema, grantsFrom } from '../../contracts/schemas.ts';
 import {
   type ActorClient,
+  type ActorConnection,
   type AnyDurableActor,
   defineDurableActor,
   type EventOf,
@@ -205,6 +206,8 @@ export interface TestConnection<Actor extends AnyDurableActor = AnyDurableActor>
   readonly id: string;
   /** The actor's methods. A failed turn rejects with its error. */
   readonly call: ActorClient<Actor, never>['call'];
+  /** Sends one of the actor's `clientEvents` to its other connections. */
+  readonly broadcast: ActorConnection<Actor>['broadcast'];
   /** The events and the transient events that have reached this connection, in order and without their times. */
   readonly received: readonly (EventOf<Actor> | TransientEventOf<Actor> extends infer Event
     ? Event extends unknown
@@ -349,6 +352,11 @@ export class ActorTest {
     return {
       id: facts.id,
       call: callsOf(this.#manifest, ask),
+      broadcast: (type: string, payload: unknown) => {
+        const problem = { found: type, expected: "one of the actor's clientEvents" };
+        requireArgument(connection.clientEvents.includes(type), 'broadcast', problem);
+        this.#connections.relay(connection, type, payload);
+      },
       get received(): readonly ReceivedEvent[] {
         return [...connection.received];
       },
@@ -543,7 +551,10 @@ export class ActorTest {
     }));
     this.#events.push(...events);
     if (cause.kind === 'connection' && cause.name === 'onConnect')
-      this.#connections.add({ ...cause.connection, identity: output.reply ?? undefined });
+      this.#connections.add(
+        { ...cause.connection, identity: output.reply ?? undefined },
+        output.clientEvents,
+      );
     this.#connections.deliver(events, output);
     for (const { payload = null, ...to } of output.messages ?? [])
       this.#sent.push({ ...to, payload: unpackValue(payload) as Json });

@@ -1,6 +1,13 @@
 /** The clients of a durable actor. */
 import type { AnyDurableActor } from './actor-definition.ts';
-import type { EventOf, IdentityOf, InputOf, ReplyOf, TransientEventOf } from './actor-messages.ts';
+import type {
+  Broadcast,
+  EventOf,
+  IdentityOf,
+  InputOf,
+  ReplyOf,
+  TransientEventOf,
+} from './actor-messages.ts';
 import type { Argument } from './actor-schemas.ts';
 
 /** The options of one method call. */
@@ -50,8 +57,10 @@ export interface ActorClient<Actor extends AnyDurableActor, Options = ActorCallO
 
 /** The options of an actor token. */
 export interface ActorTokenOptions<Actor extends AnyDurableActor = AnyDurableActor> {
-  /** The methods that the token may call. Default: all. An empty list allows only subscribing. */
-  readonly methods?: readonly (object extends Actor['methods'] ? string : keyof Actor['methods'])[];
+  /** The methods that the token may call, and the `clientEvents` that it may send. Default: all. An empty list allows only subscribing. */
+  readonly methods?: readonly (object extends Actor['methods']
+    ? string
+    : keyof Actor['methods'] | TransientEventOf<Actor>['type'])[];
   /** Whether the token may subscribe and connect. Default true. */
   readonly events?: boolean;
   /** Default 15 minutes, at most one hour. */
@@ -83,6 +92,11 @@ export interface ActorConnection<Actor extends AnyDurableActor> {
   readonly events: (
     options?: Omit<ActorEventOptions, 'onStatus'>,
   ) => AsyncGenerator<EventOf<Actor> | TransientEventOf<Actor>, void, undefined>;
+  /**
+   * Sends one of the actor's `clientEvents`, of up to 16 KiB, to its other connections. It is dropped while this one is not open.
+   * @signature (type: ClientEventName, payload: Payload): void
+   */
+  readonly broadcast: Broadcast<Actor>;
   /** Closes the connection once its open calls have ended. It never rejects. */
   readonly close: () => Promise<void>;
 }

@@ -52,6 +52,11 @@ export interface DurableActor<
   readonly events?: Events;
   /** The schema of each event that the actor sends through `ctx.connections`. Such events are not stored. */
   readonly transientEvents?: Transient;
+  /**
+   * The `transientEvents` that a client may send to the other connections itself. No turn runs for one, so nothing can
+   * validate it, and its schema must be `typed()`.
+   */
+  readonly clientEvents?: readonly (keyof NotInferred<Transient> & string)[];
   /** Validates and types the identity of callers. An actor that declares it refuses a connection without one. */
   readonly identity?: StandardSchema<unknown, Identity>;
   /** Each method is called as `(state, input, ctx)`, changes `state` in place, and returns the reply. */

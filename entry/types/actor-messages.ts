@@ -1,5 +1,5 @@
 /** The inputs, replies and events of a durable actor, which follow from its definition. */
-import type { TypeIn } from './actor-schemas.ts';
+import type { Argument, TypeIn } from './actor-schemas.ts';
 import type { StandardSchema } from './standard-schema.ts';
 
 type WithSchemas = {
@@ -48,10 +48,18 @@ export type TransientEventOf<Actor> = {
     readonly sequence?: undefined;
     readonly type: Type;
     readonly payload: OrNull<TypeIn<SchemasOf<Actor, 'transientEvents'>[Type], 'output'>>;
+    /** The ID of the connection whose client has sent it, unless the actor has. Nothing has then validated the payload. */
+    readonly from?: string;
     /** When it was sent, in milliseconds since the Unix epoch. */
     readonly atMs: number;
   };
 }[keyof SchemasOf<Actor, 'transientEvents'> & string];
+
+/** Sends one of an actor's `clientEvents`. */
+export type Broadcast<Actor> = <Type extends keyof SchemasOf<Actor, 'transientEvents'> & string>(
+  type: Type,
+  ...payload: Argument<TypeIn<SchemasOf<Actor, 'transientEvents'>[Type], 'input'>>
+) => void;
 
 /** The identity of an actor's callers. It is `unknown` if the actor declares none. */
 export type IdentityOf<Actor> = Actor extends {

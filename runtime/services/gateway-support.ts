@@ -5,6 +5,7 @@ import { moduleKey, splitActorKey, storedName } from '../../actors/index.ts';
 import {
   type ActorEvent,
   type ActorSockets,
+  type ClientEventBatch,
   type ConnectionReport,
   type EndedSocket,
   errorOf,
@@ -31,8 +32,13 @@ export interface EventPoll {
   readonly waitMs: number;
 }
 
-/** The sockets that a gateway holds. Each key has its tenant prefix. */
-export type GatewayReport = ConnectionReport<ActorSockets & { readonly kind: string }>;
+/** An actor as a gateway names it: its key has the tenant prefix. */
+type NamedActor = Pick<EventPoll, 'kind' | 'key'>;
+
+/** The sockets that a gateway holds. */
+export type GatewayReport = ConnectionReport<ActorSockets & NamedActor>;
+
+export type GatewayRelay = ClientEventBatch & NamedActor;
 
 /** A gateway's count of its subscriptions. It has no metrics endpoint, so a node exports them. */
 export interface SubscriptionReport {
@@ -121,12 +127,22 @@ export class GatewaySupport {
 
   /** Passes on a gateway's report, and returns the sockets that no longer carry a connection. */
   async reportConnections(report: GatewayReport): Promise<readonly EndedSocket[]> {
-    const actors = this.#actors();
-    const stored = report.actors.map(({ kind, key, ...sockets }) => {
-      const name = storedName({ kind, ...splitActorKey(key) }, actors.isSharedKind);
-      return { ...sockets, kind: name.kind, key: moduleKey(name.tenant, name.key) };
+    const actors = report.actors.map((actor) => ({ ...actor, ...this.#storedAddressOf(actor) }));
+    return this.#actors().virtual.gatewayRequests.report({ ...report, actors });
+  }
+
+  /** Passes a client's transient events to the owner of their actor. */
+  async relay({ from, events, ...actor }: GatewayRelay): Promise<null> {
+    await this.#actors().virtual.gatewayRequests.relay(this.#storedAddressOf(actor), {
+      from,
+      events,
     });
-    return actors.virtual.gatewayRequests.report({ ...report, actors: stored });
+    return null;
+  }
+
+  #storedAddressOf({ kind, key }: NamedActor): NamedActor {
+    const name = storedName({ kind, ...splitActorKey(key) }, this.#actors().isSharedKind);
+    return { kind: name.kind, key: moduleKey(name.tenant, name.key) };
   }
 
   async #read({ kind, key, after, since, waitMs }: EventPoll): Promise<Result<PolledPage>> {

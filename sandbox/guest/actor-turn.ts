@@ -51,9 +51,9 @@ const turnOf = (actor) => {
   if (isObject(actor.receive)) return (input, ctx, readStorage) => turn(actor, undefined, input, ctx, readStorage);
   if (!isObject(actor.methods)) return undefined;
   const { state: initial, methods: receive, reminders, version, migrations, downMigrations, onConnect, onDisconnect, summary } = actor;
-  const { input = {}, events = {}, transientEvents = {}, identity } = actor;
+  const { input = {}, events = {}, transientEvents = {}, clientEvents, identity } = actor;
   const handlers = { initial, receive, reminders, version, migrations, downMigrations, onConnect, onDisconnect, summary };
-  return (given, ctx, readStorage) => turn(handlers, { input, events, transientEvents, identity }, given, ctx, readStorage);
+  return (given, ctx, readStorage) => turn(handlers, { input, events, transientEvents, clientEvents, identity }, given, ctx, readStorage);
 };
 
 /* The node checks this too, but cannot tell which of the forms of a reminder was meant. */
@@ -246,6 +246,7 @@ const execute = async (actor, schemas, given, ctx, reader) => {
   if (schemas && actor.summary && !cause.isReadOnly && !wanted.erase) wanted.summary = summaryOf(actor, state, key);
   const packedState = values.pack(state, '/state');
   if (reportsChange) wanted.isStateChanged = JSON.stringify(packedState) !== stateBefore;
+  if (opened && schemas?.clientEvents) wanted.clientEvents = [...schemas.clientEvents];
   if (fields) wanted.fields = fields;
   return { reply: (opened ? acceptedIdentity : values.pack(reply, '/reply')) ?? null, state: packedState, stateVersion, ...wanted };
 };

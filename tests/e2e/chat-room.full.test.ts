@@ -9,6 +9,7 @@ import { moduleKey } from '../../actors/index.ts';
 import { ControlClient } from '../../api/control/client.ts';
 import { partitionOf } from '../../cluster/partitions/partition-keys.ts';
 import { place } from '../../cluster/placement/rendezvous.ts';
+import { unpackValue } from '../../contracts/index.ts';
 import type { ActiveActor, NodeStatus } from '../../runtime/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { root } from '../support/skein-command.ts';
@@ -40,7 +41,7 @@ async function openWindow(browser: Browser, port: string, name: string, node: nu
     window.ports.push(new URL(socket.url()).port);
     socket.on('framereceived', (frame) => {
       const { type, payload } = JSON.parse(String(frame.payload));
-      if (type === 'present') window.presence.push(payload.join());
+      if (type === 'present') window.presence.push([...unpackValue(payload).values()].join());
     });
   });
   await page.goto(`http://127.0.0.1:${port}/?name=${name}&node=${node + 1}`);

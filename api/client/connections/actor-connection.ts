@@ -4,10 +4,11 @@ import type {
   ActorConnectOptions,
   ActorEventOptions,
 } from '../../../entry/actor.ts';
+import { actorRequestBody } from '../actor-values.ts';
 import type { ActorAddress } from '../connection.ts';
 import { invalidArgument, refuseUnknown, SkeinHttpError } from '../http-error.ts';
 import { PendingCalls } from './pending-calls.ts';
-import type { ConnectionFrame } from './protocol.ts';
+import { CLIENT_EVENT_BYTES, type ConnectionFrame } from './protocol.ts';
 import { type ReceivedEvent, ReceivedEvents } from './received-events.ts';
 import type { ClientSocket, ConnectionTransport } from './transport.ts';
 
@@ -28,6 +29,8 @@ export class ClientConnection {
   #socket: ClientSocket | undefined;
   /** When the current socket has opened. */
   #openedMs: number | undefined;
+  /** The transient events that this client may send. Undefined until the connection has opened. */
+  #clientEvents: readonly string[] | undefined;
   #heardMs = 0;
   #failures = 0;
   #isConnected = false;
@@ -66,6 +69,23 @@ export class ClientConnection {
   ): Promise<unknown> {
     if (this.#end || this.#closing) throw this.#end?.error ?? this.#closedError();
     return this.#calls.add(message, options);
+  }
+
+  /** Throws ARGUMENT_INVALID, because a gateway ends the whole connection at an event that it refuses. */
+  broadcast(type: string, payload: unknown): void {
+    if (this.#clientEvents?.includes(type) === false) {
+      const allowed = this.#clientEvents.join(', ') || 'none';
+      throw invalidArgument(
+        'broadcast',
+        String(type),
+        `one of the actor's clientEvents that the token allows: ${allowed}`,
+      );
+    }
+    const json = actorRequestBody({ broadcast: type, payload });
+    const bytes = 3 * json.length > CLIENT_EVENT_BYTES ? new TextEncoder().encode(json).length : 0;
+    if (bytes > CLIENT_EVENT_BYTES)
+      throw invalidArgument('payload', `${bytes} bytes`, `less than ${CLIENT_EVENT_BYTES} bytes`);
+    if (this.#openedMs !== undefined && !this.#socket?.isCongested?.()) this.#socket?.send(json);
   }
 
   async *events(
@@ -158,6 +178,7 @@ export class ClientConnection {
     else if ('position' in frame) this.#events.addTransient(frame, text.length);
     else if ('connection' in frame) {
       this.id = frame.connection;
+      this.#clientEvents = frame.clientEvents;
       this.#openedMs = this.#heardMs;
       this.#events.opened(frame.after, frame.since);
       this.#calls.opened((call) => this.#socket?.send(call));

@@ -4,6 +4,9 @@ import type { ProblemFields, SubscriptionMessage } from '../protocol.ts';
 /** The largest message of a client. A call by HTTP has the same limit. */
 export const CALL_FRAME_BYTES = 4 * 1024 * 1024;
 
+/** The largest payload of a transient event that a client sends. */
+export const CLIENT_EVENT_BYTES = 16 * 1024;
+
 /** The status with which a client closes a socket whose connection it will resume. */
 export const RESUMING = 4_000;
 
@@ -14,6 +17,12 @@ export interface CallFrame {
   readonly payload?: unknown;
   readonly idempotencyKey?: string;
   readonly timeoutMs?: number;
+}
+
+/** A transient event for the other connections. It has no answer. */
+export interface BroadcastFrame {
+  readonly broadcast: string;
+  readonly payload?: unknown;
 }
 
 export type CallAnswer =
@@ -28,6 +37,8 @@ export interface ConnectionOpened {
   readonly connection: string;
   readonly after: number;
   readonly since: number;
+  /** The transient events that the client may send. */
+  readonly clientEvents: readonly string[];
 }
 
 export interface TransientFrame {
@@ -35,6 +46,8 @@ export interface TransientFrame {
   readonly type: string;
   readonly payload: unknown;
   readonly atMs: number;
+  /** The connection whose client has sent it, unless the actor has. */
+  readonly from?: string;
 }
 
 export type ConnectionFrame = SubscriptionMessage | ConnectionOpened | TransientFrame | CallAnswer;

@@ -15,6 +15,8 @@ export interface SocketListener {
 
 export interface ClientSocket {
   readonly send: (text: string) => void;
+  /** Whether so much waits to be sent that a transient event should be dropped. */
+  readonly isCongested?: () => boolean;
   /** With `isResuming`, the actor keeps the connection for a few seconds. */
   readonly close: (isResuming: boolean) => void;
 }

@@ -14,6 +14,7 @@ import type {
 } from './transport.ts';
 
 const NORMAL_CLOSURE = 1_000;
+const CONGESTED_BYTES = 256 * 1024;
 const CREDENTIAL_MS = 20_000;
 
 /** Marks an error that no further socket can avoid, such as one that the token function has thrown. */
@@ -80,6 +81,7 @@ export class WebSocketTransport implements ConnectionTransport {
       .catch((cause: unknown) => fail(new FinalError('', { cause })));
     return {
       send: (text) => socket?.send(text),
+      isCongested: () => (socket?.bufferedAmount ?? 0) > CONGESTED_BYTES,
       close: (isResuming) => {
         isClosed = true;
         waiting.abort();

@@ -9,7 +9,7 @@ import {
 } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { actorsOfGroup, anyNode, oneNode } from '../group-queries.ts';
-import { ACTOR_CALLS_PATH, CONNECTIONS_PATH } from '../protocol.ts';
+import { ACTOR_CALLS_PATH, CLIENT_EVENTS_PATH, CONNECTIONS_PATH } from '../protocol.ts';
 import { ApiCall, after, closed, get, post, type Route, text, viewer } from './route.ts';
 
 const ActorSearch = closed({
@@ -78,6 +78,12 @@ const GatewayReport = closed({
     closed({ kind: text(), key: text(), open: Type.Array(count), left: Type.Array(count) }),
   ),
 });
+const GatewayRelay = closed({
+  kind: text(),
+  key: text(),
+  from: text(64),
+  events: Type.Array(closed({ type: text(64), json: Type.String() })),
+});
 
 /** The field is optional only because the released type of a node lacks it. */
 function activityOf({ actorActivity }: SkeinNode): NonNullable<SkeinNode['actorActivity']> {
@@ -120,6 +126,10 @@ export const ACTOR_ROUTES: readonly Route[] = [
   }),
   post(CONNECTIONS_PATH, GatewayReport, {
     node: async ({ gateway }, { body }) => success(await gateway.reportConnections(body)),
+    group: oneNode,
+  }),
+  post(CLIENT_EVENTS_PATH, GatewayRelay, {
+    node: async ({ gateway }, { body }) => success(await gateway.relay(body)),
     group: oneNode,
   }),
   post('/v1/subscriptions', SubscriptionReport, {

@@ -2,16 +2,12 @@
  * Serves the calls that arrive on one connection, one after the other. A call that fails for the moment is repeated
  * here under its idempotency key, because the next call would overtake a repeat by the client.
  */
-import Type from 'typebox';
 import {
-  checker,
-  closed,
   errorOf,
   type Failure,
   failure,
   mayBeProcessed,
   type Ports,
-  parseJson,
   type Result,
   sleep,
 } from '../../../contracts/index.ts';
@@ -56,34 +52,24 @@ export interface ConnectionCallsParts {
 }
 
 const DEFAULT_TIMEOUT_MS = 10_000;
-const TIMEOUT_MAX_MS = 600_000;
 /** The socket is not read while this many calls wait. */
 const WAITING_MAX = 16;
 const BACKOFF = { minMs: 50, maxMs: 1_000, jitterRatio: 0.5 };
 
-const checkFrame = checker(
-  Type.Object(
-    {
-      id: Type.Integer({ minimum: 0 }),
-      type: Type.String({ minLength: 1, maxLength: 64 }),
-      payload: Type.Optional(Type.Unknown()),
-      idempotencyKey: Type.Optional(Type.String()),
-      timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: TIMEOUT_MAX_MS })),
-    },
-    closed,
-  ),
-);
+interface WaitingCall extends Pick<ReceivedFrame, 'release'> {
+  readonly call: CallFrame;
+  readonly receivedMs: number;
+}
 
 export class ConnectionCalls {
   readonly #parts: ConnectionCallsParts;
-  readonly #waiting: (ReceivedFrame & { readonly receivedMs: number })[] = [];
+  readonly #waiting: WaitingCall[] = [];
   #working: Promise<void> | undefined;
   #isWorking = false;
   #isStopped = false;
 
   constructor(parts: ConnectionCallsParts) {
     this.#parts = parts;
-    parts.socket.listen((frame) => this.#receive(frame), parts.end);
   }
 
   /**
@@ -95,9 +81,9 @@ export class ConnectionCalls {
     await this.#working;
   }
 
-  #receive(frame: ReceivedFrame): void {
+  add(call: CallFrame, release: () => void): void {
     const { socket, ports } = this.#parts;
-    const length = this.#waiting.push({ ...frame, receivedMs: ports.clock.monotonicMs() });
+    const length = this.#waiting.push({ call, release, receivedMs: ports.clock.monotonicMs() });
     if (length === WAITING_MAX) socket.setPaused(true);
     if (!this.#isWorking) this.#working = this.#work();
   }
@@ -105,10 +91,10 @@ export class ConnectionCalls {
   async #work(): Promise<void> {
     const { socket, awaitReader } = this.#parts;
     this.#isWorking = true;
-    for (let frame = this.#waiting.shift(); frame; frame = this.#waiting.shift()) {
+    for (let next = this.#waiting.shift(); next; next = this.#waiting.shift()) {
       if (this.#waiting.length === WAITING_MAX - 1) socket.setPaused(false);
-      const answer = this.#isStopped ? undefined : await this.#answer(frame.text, frame.receivedMs);
-      frame.release();
+      const answer = this.#isStopped ? undefined : await this.#answer(next);
+      next.release();
       if (!answer || this.#isStopped) continue;
       socket.send(JSON.stringify(answer));
       await awaitReader();
@@ -117,15 +103,14 @@ export class ConnectionCalls {
   }
 
   /** Returns undefined if the connection has ended instead. */
-  async #answer(text: string, receivedMs: number): Promise<CallAnswer | undefined> {
-    const frame = readFrame(text);
-    const result = frame.ok ? await this.#call(frame.value, receivedMs) : frame;
-    if (frame.ok && result.ok) return { id: frame.value.id, reply: result.value ?? null };
-    if (result.ok) return undefined;
-    if (frame.ok && result.error.code !== 'CONNECTION_CLOSED') {
-      const { correlationId } = result as { readonly correlationId?: string };
-      return { id: frame.value.id, problem: { ...problemOf(result.error), correlationId } };
-    }
+  async #answer({ call, receivedMs }: WaitingCall): Promise<CallAnswer | undefined> {
+    const result = await this.#call(call, receivedMs);
+    if (result.ok) return { id: call.id, reply: result.value ?? null };
+    if (result.error.code !== 'CONNECTION_CLOSED')
+      return {
+        id: call.id,
+        problem: { ...problemOf(result.error), correlationId: result.correlationId },
+      };
     this.#isStopped = true;
     this.#parts.end(result);
     return undefined;
@@ -157,12 +142,4 @@ export class ConnectionCalls {
       await sleep(timers, backoffDelayMs(BACKOFF, failures, random));
     }
   }
-}
-
-function readFrame(text: string): Result<CallFrame> {
-  const parsed = parseJson(text);
-  const checked = parsed.ok ? checkFrame(parsed.value) : undefined;
-  if (checked?.ok) return checked;
-  const problem = checked?.mismatch ?? { found: 'text that is not exact JSON', expected: 'a call' };
-  return failure('ARGUMENT_INVALID', { argument: 'message', ...problem });
 }

@@ -1,6 +1,9 @@
 /** Gives each message of a connection the checks, the limits and the span of a call by HTTP. */
+import { moduleKey } from '../../../actors/index.ts';
 import { type Clock, success } from '../../../contracts/index.ts';
+import { CLIENT_EVENTS_PATH } from '../../control/protocol.ts';
 import { ASK_ACTOR } from '../durable-actors.ts';
+import type { GatewayTenants } from '../gateway-tenants.ts';
 import type { Session } from '../operation.ts';
 import { Exchange, type RequestLimits } from '../request-limits.ts';
 import type { RequestTracing } from '../request-tracing.ts';
@@ -13,6 +16,17 @@ export interface ConnectionRequestParts extends Pick<SocketRouterParts, 'perform
   readonly tracing: RequestTracing;
   readonly clock: Clock;
 }
+
+/** The policy has permitted the connection, and the events change nothing. They are dropped for a tenant that is suspended. */
+export const relayOf =
+  (
+    tenants: Pick<GatewayTenants, 'refuseChange'>,
+    { caller, node }: Session,
+    { kind, key }: ConnectionTarget,
+  ): ConnectionRequest['relay'] =>
+  async (batch) =>
+    (await tenants.refuseChange(caller)) ??
+    node.postFrequent(CLIENT_EVENTS_PATH, { kind, key: moduleKey(caller.tenant, key), ...batch });
 
 export const askerOf =
   (

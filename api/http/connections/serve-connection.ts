@@ -2,13 +2,17 @@
 import { hash } from 'node:crypto';
 import { type ActorMessage, moduleKey } from '../../../actors/index.ts';
 import {
+  type ClientEventBatch,
   canonicalJson,
   connectionEnded,
   type Failure,
   type OpenedConnection,
   type Result,
 } from '../../../contracts/index.ts';
+import type { BroadcastFrame } from '../../client/connections/protocol.ts';
 import type { Caller } from '../api-keys.ts';
+import { ClientEvents } from './client-events.ts';
+import { readFrame } from './client-frames.ts';
 import {
   type CallAttempt,
   type CallSocket,
@@ -36,6 +40,8 @@ export interface ConnectionRequest {
   readonly caller: Caller;
   readonly target: ConnectionTarget;
   readonly socket: CallSocket;
+  /** Passes on the transient events of the client. */
+  readonly relay: (batch: ClientEventBatch) => Promise<unknown>;
   /** Sends a message to the actor, after the checks that a call by HTTP gets. */
   readonly ask: (
     message: ConnectionMessage,
@@ -49,6 +55,7 @@ export interface ConnectionDelivery extends Pick<ConnectionCallsParts, 'awaitRea
     readonly id: string;
     readonly after: number | undefined;
     readonly since: number;
+    readonly clientEvents: readonly string[];
   }) => Promise<Failure | undefined>;
 }
 
@@ -59,7 +66,7 @@ const hashOf = (text: string, length: number): string =>
 
 /** Serves a connection until its socket ends, and returns the failure that has ended it, if one has. */
 export async function serveConnection(
-  { caller, target, socket, ask }: ConnectionRequest,
+  { caller, target, socket, ask, relay }: ConnectionRequest,
   delivery: ConnectionDelivery,
   sockets: HeldSockets,
   ports: ConnectionCallsParts['ports'],
@@ -82,12 +89,24 @@ export async function serveConnection(
     const { awaitReader, end } = delivery;
     const call = (attempt: CallAttempt) => ask({ ...attempt, connectionId: id });
     const calls = new ConnectionCalls({ socket, ports, awaitReader, end, ask: call });
+    const clientEvents = (start.clientEvents ?? []).filter(
+      (type) => caller.scope?.methods?.includes(type) ?? true,
+    );
+    const broadcasts = new ClientEvents(clientEvents, (events) => relay({ from: id, events }));
+    socket.listen(({ text, release }) => {
+      const frame = readFrame(text);
+      if (frame.ok && 'id' in frame.value) return calls.add(frame.value, release);
+      release();
+      const refused = frame.ok ? broadcasts.add(frame.value as BroadcastFrame) : frame;
+      if (refused) end(refused);
+    }, end);
     // A client that resumes without a sequence wants only new events, because the first ones may have expired.
     const after = target.after ?? (target.since === undefined ? start.after : undefined);
     const failed = await delivery.run({
       id,
       after,
       since: Math.max(start.since, target.since ?? 0),
+      clientEvents,
     });
     isClosedByActor = failed?.error.code === 'CONNECTION_CLOSED' && !failed.error.retryable;
     const finished = calls.finish();

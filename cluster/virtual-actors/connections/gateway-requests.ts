@@ -1,6 +1,7 @@
 /** The requests that a node sends to the owners of actors on behalf of a gateway. */
 import {
   type ActorSockets,
+  type ClientEventBatch,
   CONNECTION_REPORT_MS,
   type ConnectionReport,
   type EndedSocket,
@@ -8,6 +9,8 @@ import {
 } from '../../../contracts/index.ts';
 import { awaitEvents, type EventPosition, type QueryParts } from '../actor-queries.ts';
 import type { VirtualAddress } from '../virtual-address.ts';
+
+const RELAY_MS = 1_000;
 
 export class GatewayRequests {
   readonly #parts: QueryParts;
@@ -23,6 +26,12 @@ export class GatewayRequests {
     signal: AbortSignal,
   ): Promise<PolledPage | undefined> {
     return awaitEvents(this.#parts, address, position, signal);
+  }
+
+  /** Events that do not reach the owner soon are dropped, because later ones make them obsolete. */
+  async relay(address: VirtualAddress, batch: ClientEventBatch): Promise<void> {
+    const opened = await this.#parts.opened();
+    if (opened.ok) await opened.value.request({ ...address, timeoutMs: RELAY_MS }, '$relay', batch);
   }
 
   /** Sends each partition its part of a report. One that does not answer is left out, because the next report repeats it. */

@@ -39,11 +39,19 @@ export class TurnConnections {
   }
 
   /** Adds a connection, or moves the one that has its name to another socket. */
-  open(facts: ConnectionFacts, { gateway, socket }: ConnectionSocket): OpenedConnection {
+  open(
+    facts: ConnectionFacts & Pick<OpenedConnection, 'clientEvents'>,
+    { gateway, socket }: ConnectionSocket,
+  ): OpenedConnection {
     const known = this.namedLike(facts.id);
     const start = known ?? { ...facts, after: lastEventIn(this.#view), since: this.#position() };
     this.#opened = { connection: { ...start, gateway, socket }, isNew: !known };
-    return { id: start.id, after: start.after, since: start.since };
+    return {
+      id: start.id,
+      after: start.after,
+      since: start.since,
+      clientEvents: start.clientEvents,
+    };
   }
 
   send(message: TransientMessage): void {

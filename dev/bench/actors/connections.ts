@@ -1,9 +1,9 @@
 /**
  * Opens 5,000 connections to 500 sandboxed actors with `skein/client`, spread over the nodes. It measures what they cost
- * the nodes while they are idle, and then how long an event takes from a client's call until all ten clients of its room
- * have it. Durable and transient events alternate, one at a time, and each must arrive exactly once.
+ * the nodes while they are idle, and then how long an event takes from one client until the others of its room
+ * have it. The three ways to send one alternate, one at a time, and each must arrive exactly once.
  *
- *     node dev/bench/actors/connections.ts [--on=node|cluster] [--rooms=500] [--events=2000]
+ *     node dev/bench/actors/connections.ts [--on=node|cluster] [--rooms=500] [--events=1000]
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -13,8 +13,11 @@ import { lineOf, median } from '../harness/statistics.ts';
 import type room from './parts/room.ts';
 import { type SkeinDeployment, startSkein } from './parts/skein.ts';
 
+/** A durable event of a method, a transient one of a read-only method, and a transient one of a client. */
+const WAYS = ['say', 'type', 'broadcast'] as const;
+type Way = (typeof WAYS)[number];
 const ROOM_SIZE = 10;
-const IDLE_MS = 30_000;
+const IDLE_MS = 20_000;
 /** The actors are passivated, and the sandbox hosts have come to rest. */
 const SETTLE_MS = 12_000;
 const SETUPS = [
@@ -26,7 +29,7 @@ const { values: options } = parseArgs({
   options: {
     on: { type: 'string' },
     rooms: { type: 'string', default: '500' },
-    events: { type: 'string', default: '2000' },
+    events: { type: 'string', default: '1000' },
   },
 });
 const [roomCount, eventCount] = [Number(options.rooms), Number(options.events)];
@@ -56,12 +59,14 @@ class Room {
     return this;
   }
 
-  /** Returns the time until every member has the event. */
-  async send(method: 'say' | 'type', number: number): Promise<number> {
+  /** Returns the time until every other member has the event. The sender gets only those that the actor sends. */
+  async send(way: Way, number: number): Promise<number> {
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.#awaited = { number, missing: ROOM_SIZE, resolve };
+    const sender = this.#members[number % ROOM_SIZE];
+    this.#awaited = { number, missing: ROOM_SIZE - Number(way === 'broadcast'), resolve };
     const startMs = performance.now();
-    const reply = this.#members[number % ROOM_SIZE]?.call[method](number);
+    const reply =
+      way === 'broadcast' ? sender?.broadcast('typing', number) : sender?.call[way](number);
     await promise;
     const elapsedMs = performance.now() - startMs;
     await reply;
@@ -95,20 +100,14 @@ async function openRooms(
   return rooms;
 }
 
-async function latencies(
-  rooms: readonly Room[],
-  count: number,
-): Promise<Record<'say' | 'type', number[]>> {
-  const times = { say: [] as number[], type: [] as number[] };
-  // Ten rooms take turns, so that their actors stay active as those of a conversation do.
-  for (let number = 0; number < count; number++)
-    for (const method of number % 2 ? (['say', 'type'] as const) : (['type', 'say'] as const))
-      times[method].push(
-        await (rooms[Math.floor(number / ROOM_SIZE) % Math.min(10, rooms.length)] as Room).send(
-          method,
-          number,
-        ),
-      );
+async function latencies(rooms: readonly Room[], count: number): Promise<Record<Way, number[]>> {
+  const times: Record<Way, number[]> = { say: [], type: [], broadcast: [] };
+  for (let number = 0; number < WAYS.length * count; number++) {
+    const way = WAYS[number % WAYS.length] as Way;
+    // Ten rooms take turns, so that their actors stay active as those of a conversation do.
+    const next = rooms[Math.floor(number / WAYS.length) % Math.min(10, rooms.length)] as Room;
+    times[way].push(await next.send(way, number));
+  }
   return times;
 }
 
@@ -134,7 +133,7 @@ async function measure(
   const after = await memory();
   const each = (name: keyof typeof before): string =>
     ((after[name] - before[name]) / (1_000 * roomCount * ROOM_SIZE)).toFixed(1);
-  const { say, type } = await latencies(rooms, eventCount);
+  const { say, type, broadcast } = await latencies(rooms, eventCount);
   await Promise.all(rooms.map((one) => one.close()));
   const perSecond = (times: readonly number[]) => [
     { value: 1_000 / median(times), n: times.length },
@@ -145,13 +144,17 @@ async function measure(
     unit: 'events/s',
   };
   process.stdout.write(
-    `${JSON.stringify(lineOf({ ...about, own: perSecond(type), baseline: 'durable events', other: perSecond(say) }))}\n`,
+    `${JSON.stringify(lineOf({ ...about, own: perSecond(broadcast), baseline: 'durable events', other: perSecond(say) }))}\n`,
   );
+  const compared = (times: readonly number[]): string =>
+    `${median(times).toFixed(2)} ms, ${(median(say) / median(times)).toFixed(2)} times as fast`;
   return [
     `${setup}:`,
     `  an idle connection: ${each('heapBytes')} kB of heap and buffers, ${each('residentBytes')} kB resident`,
     `  idle CPU time: ${cpu.toFixed(1)} % of a core, and ${cpuBefore.toFixed(1)} % without connections`,
-    `  median time to the whole room: transient ${median(type).toFixed(2)} ms, durable ${median(say).toFixed(2)} ms, ${(median(say) / median(type)).toFixed(2)}x`,
+    `  median time to the whole room: durable ${median(say).toFixed(2)} ms`,
+    `    transient, from a method: ${compared(type)}`,
+    `    transient, from a client: ${compared(broadcast)}`,
   ].join('\n');
 }
 

@@ -119,11 +119,37 @@ it('delivers durable and transient events in the order of their turns, and only 
   await ada.sees(['said', 'Ada: hi'], ['typing', 'to myself'], ['at', at]);
 });
 
+it("passes a client's event to the other connections without a turn, if the actor and the token allow it", async () => {
+  const ada = await enter('relay', 'Ada');
+  const grace = await rawSocket('relay', await tokenOf('relay', 'Grace', { methods: ['at'] }));
+  const turns = async () => (await server.inspectActor('live', 'relay')).recentTurns.length;
+  const before = await turns();
+  const odd = JSON.parse('{"__proto__":1}');
+  ada.connection.broadcast('typing', odd);
+  expect(await grace.awaitMessage(({ type }) => type === 'typing')).toMatchObject({
+    payload: odd,
+    from: ada.connection.id,
+  });
+  const at = { $skein: 'Value', value: { $skein: 'Date', value: new Date(5) } };
+  grace.socket.send(JSON.stringify({ broadcast: 'at', payload: at }));
+  await ada.sees(['at', new Date(5)]);
+  expect(await turns()).toBe(before);
+  expect(() => ada.connection.broadcast('welcome', [])).toThrow('allows: typing, at');
+  expect(() => ada.connection.broadcast('typing', 'é'.repeat(9_000))).toThrow(
+    'less than 16384 bytes',
+  );
+  grace.socket.send(JSON.stringify({ broadcast: 'typing', payload: 'not mine to send' }));
+  expect((await grace.awaitMessage(({ error }) => error)).error.detail).toContain('allows: at');
+  await ada.call.say('end');
+  await ada.sees(['at', new Date(5)], ['said', 'Ada: end']);
+});
+
 it('processes a burst of calls once each and in order, although their answers are lost', async () => {
   const proxy = await startProxy();
   const ada = await enter('burst', 'Ada', { at: proxy.url });
   const { id } = ada.connection;
   const texts = Array.from({ length: 40 }, (_, at) => `${at}`);
+  await until('Ada is welcomed', () => ada.seen.length > 0);
   proxy.isDeaf = true;
   const replies = Promise.all(texts.map((text) => ada.call.say(text)));
   await until(
@@ -348,6 +374,24 @@ it('drops transient events for a reader that is slow, and no durable ones', FULL
   expect(fast.seen.filter(([type]) => type === 'typing')).toHaveLength(count);
   expect(slow.messages.filter(({ type }) => type === 'typing').length).toBeLessThan(count);
 });
+
+it(
+  'gives a client that resumes the events of both kinds that it has missed, in order',
+  FULL,
+  async () => {
+    const [token, secret] = [await tokenOf('resumed', 'Ada'), `connection=${crypto.randomUUID()}`];
+    (await rawSocket('resumed', token, secret)).socket.terminate();
+    await room('resumed').call.type('h');
+    await room('resumed').call.say('hi');
+    const { messages, awaitMessage } = await rawSocket(
+      'resumed',
+      token,
+      `${secret}&after=0&since=0`,
+    );
+    await awaitMessage(({ type }) => type === 'said');
+    expect(messages.flatMap(({ type }) => type ?? [])).toEqual(['welcome', 'typing', 'said']);
+  },
+);
 
 it('ends the connection of a client that no longer answers pings', FULL, async () => {
   const { url: at } = await gateway.serve({ subscriptions: { heartbeatMs: 200 } });

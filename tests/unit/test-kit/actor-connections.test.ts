@@ -24,6 +24,21 @@ it('connects clients, and gives each what a node would', async () => {
   expect(await room.call.present()).toEqual([]);
 });
 
+it("passes on a client's event, whose schema must not seem to validate it", async () => {
+  const room = await testActor({ actor: live });
+  const [ada, grace] = [await room.connect({ name: 'Ada' }), await room.connect({ name: 'Grace' })];
+  ada.broadcast('typing', 'h');
+  expect([ada.received.length, grace.received.at(-1)]).toEqual([
+    1,
+    { type: 'typing', payload: 'h', from: ada.id },
+  ]);
+  expect(() => ada.broadcast('welcome', [])).toThrow('clientEvents');
+  for (const transientEvents of [{}, { typing: live.identity }])
+    expect(() =>
+      defineDurableActor({ ...live, clientEvents: ['typing'], transientEvents }),
+    ).toThrow('must be typed()');
+});
+
 it('refuses what a node refuses', async () => {
   const room = await testActor({ actor: live });
   await expect(room.connect({ name: 'banned' })).rejects.toThrow('not welcome here');

@@ -5,6 +5,7 @@ export default defineDurableActor({
   identity: typed<{ readonly id: number; readonly name: string }>(),
   events: { said: typed<number>() },
   transientEvents: { typing: typed<number>() },
+  clientEvents: ['typing'],
   readOnly: ['type'],
   passivateAfterIdleMs: 1_000,
   methods: {
