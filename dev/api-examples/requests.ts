@@ -149,9 +149,9 @@ const governance: Scenario = async (api, { approve }) => {
 };
 
 const actors: Scenario = async (api) => {
-  const payload = { name: 'Ada', text: 'Hello.' };
-  await api.record('askActor', at('room', { key: 'lobby', type: 'say', payload }));
-  await api.record('createActorToken', at('room', { key: 'lobby', methods: ['say'] }));
+  const [payload, identity] = [{ text: 'Hello.' }, { name: 'Ada' }];
+  await api.record('askActor', at('room', { key: 'lobby', type: 'say', payload, identity }));
+  await api.record('createActorToken', at('room', { key: 'lobby', methods: ['say'], identity }));
   const lobby = { id: 'room', key: 'lobby' };
   await api.record('subscribeToActor', { parameters: { ...lobby, after: 0 }, events: 2 });
   await api.record('inspectActor', { parameters: lobby });

@@ -140,7 +140,7 @@ async function deployShouting(directory: string, nodePorts: readonly unknown[]):
   const file = join(directory, 'chat/actors/room.ts');
   writeFileSync(
     file,
-    readFileSync(file, 'utf8').replace('text, at:', 'text: text.toUpperCase(), at:'),
+    readFileSync(file, 'utf8').replace(', text };', ', text: text.toUpperCase() };'),
   );
   const urls = nodePorts.map((port) => `http://127.0.0.1:${port}`);
   const options = { cwd: directory, env: { ...process.env, PORT: '0' } };

@@ -1,7 +1,7 @@
 import { type Connections, defineDurableActor, typed } from 'skein/actor';
 import { z } from 'zod';
 
-type Message = { name: string; text: string; at: Date };
+type Message = { name: string; text: string };
 
 /** Returns the ID and the user's name of each connection. */
 const presentIn = async ({ list }: Pick<Connections<object, { name: string }>, 'list'>) =>
@@ -21,7 +21,7 @@ export default defineDurableActor({
     ctx.publish('present', await presentIn(ctx.connections)),
   methods: {
     async say(state, { text }, ctx) {
-      const message = { name: ctx.identity?.name ?? 'The server', text, at: new Date() };
+      const message = { name: ctx.identity?.name ?? 'The server', text };
       await ctx.storage.put(String(++state.count).padStart(12, '0'), message);
       ctx.publish('said', message);
     },

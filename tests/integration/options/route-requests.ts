@@ -110,6 +110,7 @@ export const VALUES = {
   'listRuns version': 'shop@0',
   'listJobRuns cursor': '1',
   'listRuns labels': ['team=none'],
+  'listStoredActors labels': ['team=none'],
   'readRunStream after': 7,
   'sendCommand body': { kind: 'runs' },
   'subscribeToActor after': 0,
@@ -136,9 +137,14 @@ export const NOT_SHOWN: Record<string, Record<string, string>> = {
   createActorToken: {
     events: 'using the token',
     expiresInMs: 'using the token',
+    identity: 'using the token',
     methods: 'using the token',
   },
-  subscribeToActor: { token: 'a request without a key' },
+  subscribeToActor: {
+    token: 'a request without a key',
+    connection: 'a WebSocket',
+    since: 'a WebSocket',
+  },
   readRunStream: { token: 'a request without a key' },
   completeChat: { stream_options: 'a response that is streamed' },
   createResponse: {
