@@ -24,9 +24,9 @@ export function refuseEnded(
   id: string,
   { connections }: VirtualContext,
 ): Failure | undefined {
-  const stored = connections?.namedLike(id);
-  if (stored?.id !== id) return connectionEnded(actor, undefined);
-  return stored.closeReason === undefined ? undefined : connectionEnded(actor, stored.closeReason);
+  const reason = connections?.closeReasonOf(id);
+  const isOpen = reason === undefined && connections?.namedLike(id)?.id === id;
+  return isOpen ? undefined : connectionEnded(actor, reason);
 }
 
 /** Moves a connection that its client resumes to its new socket, without a turn. Returns undefined for a new connection. */
@@ -35,8 +35,10 @@ export function resume(
   opening: Opening,
   ctx: VirtualContext,
 ): Result<Json> | undefined {
+  const reason = ctx.connections?.closeReasonOf(opening.id);
+  if (reason !== undefined) return connectionEnded(actor, reason);
   const stored = ctx.connections?.namedLike(opening.id);
-  return stored && (refuseEnded(actor, stored.id, ctx) ?? open(opening, stored, ctx));
+  return stored && open(opening, stored, ctx);
 }
 
 /** Records a new connection. The reply of its turn is its identity, as the actor's schema has returned it. */

@@ -4,10 +4,11 @@ import { queryOf } from '../client/request-parts.ts';
 import type { ActorPageView } from '../http/actor-inspection.ts';
 import { checkFields, checkText } from './options.ts';
 import type { Requests } from './requests.ts';
-import { labelsOf, type RunFilter, type RunListOptions } from './run-search.ts';
+import { labelsOf, type RunListOptions } from './run-search.ts';
 
 /** Selects actors. An actor must match every field that is set, and `labels` are those of its `summary`. */
-export interface ActorFilter extends Pick<RunFilter, 'labels'> {
+export interface ActorFilter {
+  readonly labels?: Readonly<Record<string, string | number | boolean>> | undefined;
   /** The start of the key. */
   readonly prefix?: string | undefined;
 }
@@ -37,7 +38,10 @@ export const actorsApi = (requests: Pick<Requests, 'send'>): TenantActors => ({
     // A null would vanish from the query, which would then select every actor.
     if (filter.prefix === null)
       throw invalidArgument('prefix', 'null', 'a text, or undefined for any');
-    const labels = filter.labels === undefined ? undefined : labelsOf(filter.labels);
+    const labels =
+      filter.labels === undefined
+        ? undefined
+        : labelsOf(filter.labels, ['string', 'number', 'boolean']);
     const { limit = PAGE_DEFAULT } = options;
     const actors: ActorPageView['actors'] = [];
     // A node ends a long search early, but a caller expects a full page.

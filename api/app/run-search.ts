@@ -112,15 +112,15 @@ const QUERY_IDS_MAX = 500;
 const JOB_OPTIONS = ['dryRun', 'perSecond', 'limit', 'idempotencyKey'];
 
 /** Returns labels as a filter of the HTTP API has them. Throws ARGUMENT_INVALID. */
-export function labelsOf(labels: unknown): readonly string[] {
+export function labelsOf(labels: unknown, types = ['string']): readonly string[] {
   // A Map has no own properties, so it would select the runs with any labels.
   if (Object.prototype.toString.call(labels) !== '[object Object]')
     throw invalidArgument('labels', shown(labels), "a plain object such as { team: 'a' }");
   return Object.entries(labels as object).map(([name, value]) => {
     // A filter has each label as `name=value`, so such a name would select the runs with another label.
     if (name.includes('=')) throw invalidArgument('labels', shown(name), 'a name without "="');
-    if (typeof value === 'string') return `${name}=${value}`;
-    throw invalidArgument(`labels.${name}`, shown(value), 'a string');
+    if (types.includes(typeof value)) return `${name}=${value}`;
+    throw invalidArgument(`labels.${name}`, shown(value), `a ${types.join(' or ')}`);
   });
 }
 

@@ -192,6 +192,12 @@ export class Connection {
     if (this.#tokens.get(nameOf(actor)) === credential) this.#tokens.delete(nameOf(actor));
   }
 
+  /** Calls the token function for an actor, although a token may be cached. */
+  freshCredentialFor(actor: ActorAddress): Promise<string> {
+    this.#tokens.delete(nameOf(actor));
+    return this.credentialFor(actor);
+  }
+
   /** Returns whether a fresh token may fix an error, after `refusals` tokens have been refused. */
   mayRenew({ code }: SkeinHttpError, refusals: number): boolean {
     const isStale = code === 'TOKEN_EXPIRED' || code === 'TOKEN_INVALID';

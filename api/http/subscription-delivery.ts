@@ -191,7 +191,7 @@ export class Delivery implements ConnectionDelivery {
   }
 
   #open({ events, last, run }: SerialisedPage, clientEvents: Start['clientEvents'] = []): void {
-    const { subscriber, connection } = this.#request;
+    const { caller, subscriber, connection } = this.#request;
     const first = events[0] ? events[0].sequence - 1 : last;
     const after = this.#after === undefined || this.#after < 0 ? first : this.#after;
     [this.#after, this.#isOpen] = [after, true];
@@ -201,6 +201,8 @@ export class Delivery implements ConnectionDelivery {
       after,
       since: this.#since ?? 0,
       clientEvents,
+      expiresInMs:
+        caller.scope && Math.floor(caller.scope.expiresAtMs - this.#ports.clock.wallMs()),
     };
     connection.socket.send(JSON.stringify(opened));
   }

@@ -221,6 +221,8 @@ export class HostedPartition {
       this.leases.found(key, view.get(field));
       return true;
     }
+    if (field.startsWith(FIELD.closedConnection))
+      return (await this.partition.commit([[key, field, null]])).ok;
     if (isReceiptField(field)) {
       const rows = expiredReceiptRows(key, view, field, nowMs);
       // Waiting for each write would delete receipts more slowly than a busy actor adds them. A

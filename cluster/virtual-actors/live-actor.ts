@@ -333,7 +333,7 @@ export class LiveActor implements LocalMailbox {
       (!activation.isStored && rows.some(([, , value]) => value !== null));
     if (isChanged && !turn.wantsErasure) rows.push(stateRow(key, text, definition.version));
     // A connection alone does not create its actor.
-    for (const row of connections.rows(key, nowMs())) rows.push(row);
+    for (const row of connections.rows(key, nowMs(), turn.wantsErasure)) rows.push(row);
     // The handler may have put shared objects into the state, so the next turn gets copies of them.
     this.#state = turn.wantsErasure ? copy : Object.assign(this.#state as object, copy);
     activation.isStored = !turn.wantsErasure && (activation.isStored || isChanged);

@@ -57,6 +57,11 @@ export class MemoryConnections {
     return this.#all.values().find(({ closeReason }) => closeReason !== undefined);
   }
 
+  /** The connections that an erased actor has closed get no `onDisconnect`. */
+  dropClosed(): void {
+    for (const each of this.#all) if (each.closeReason !== undefined) this.#all.delete(each);
+  }
+
   /** Delivers the events of a successful turn, and then closes the connections that it has closed. */
   deliver(events: readonly ActorEvent[], { transient = [], closes = [] }: TurnOutput): void {
     for (const connection of this.#open()) {

@@ -556,6 +556,7 @@ export class ActorTest {
         output.clientEvents,
       );
     this.#connections.deliver(events, output);
+    if (output.erase) this.#connections.dropClosed();
     for (const { payload = null, ...to } of output.messages ?? [])
       this.#sent.push({ ...to, payload: unpackValue(payload) as Json });
     this.#runRequests.push(...(output.runs ?? []));

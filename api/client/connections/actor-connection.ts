@@ -16,6 +16,8 @@ import type { ClientSocket, ConnectionTransport } from './transport.ts';
 const SILENCE_MS = 25_000;
 /** A socket that lasted this long resets the backoff. */
 const STABLE_MS = 1_000;
+/** The next token is fetched this long before the current one expires, or else after half of its time. */
+const RENEWAL_MS = 30_000;
 const CONFLICT = 409;
 
 export class ClientConnection {
@@ -36,6 +38,8 @@ export class ClientConnection {
   #isConnected = false;
   /** Cancels the wait for the next socket, or the watch of the current one. */
   #cancelTimer = (): void => undefined;
+  #cancelRenewal = (): void => undefined;
+  #isPageHidden = false;
   #closing: Promise<void> | undefined;
   /** Set once the connection has ended. It has an error unless the client has closed it. */
   #end: { readonly error?: unknown } | undefined;
@@ -57,7 +61,11 @@ export class ClientConnection {
     this.#secret = transport.randomId();
     this.#calls = new PendingCalls(actor, transport);
     const abort = (): void => this.#finish({});
-    this.#stopWatching = () => signal?.removeEventListener('abort', abort);
+    const stopWatchingPage = transport.watchPage?.((isShown) => this.#followPage(isShown));
+    this.#stopWatching = () => {
+      signal?.removeEventListener('abort', abort);
+      stopWatchingPage?.();
+    };
     signal?.addEventListener('abort', abort);
     if (signal?.aborted) abort();
     else this.#open();
@@ -180,6 +188,7 @@ export class ClientConnection {
       this.id = frame.connection;
       this.#clientEvents = frame.clientEvents;
       this.#openedMs = this.#heardMs;
+      this.#renewBefore(frame.expiresInMs);
       this.#events.opened(frame.after, frame.since);
       this.#calls.opened((call) => this.#socket?.send(call));
     }
@@ -187,6 +196,20 @@ export class ClientConnection {
     if (this.#isConnected || this.#openedMs === undefined) return;
     this.#isConnected = true;
     this.#onStatus?.({ isConnected: true });
+  }
+
+  #renewBefore(expiresInMs: number | undefined): void {
+    if (expiresInMs === undefined) return;
+    const delayMs = Math.max(expiresInMs - RENEWAL_MS, expiresInMs / 2);
+    this.#cancelRenewal = this.#transport.after(delayMs, () => this.#transport.renewToken?.());
+  }
+
+  /** A user who leaves the page has left the actor, and connects anew on returning. */
+  #followPage(isShown: boolean): void {
+    if (isShown !== this.#isPageHidden) return;
+    this.#isPageHidden = !isShown;
+    if (isShown) this.#open();
+    else this.#dropSocket(new Error('the user has left the page'), false);
   }
 
   /** Replaces a healthy socket, because the events must continue from another place. */
@@ -226,6 +249,7 @@ export class ClientConnection {
 
   #dropSocket(why: Error, isResuming: boolean): void {
     this.#cancelTimer();
+    this.#cancelRenewal();
     this.#socket?.close(isResuming);
     this.#socket = undefined;
     this.#openedMs = undefined;
@@ -237,7 +261,7 @@ export class ClientConnection {
     this.#end = end;
     this.#stopWatching();
     this.#dropSocket(this.#closedError(), false);
-    this.#calls.rejectAll(end.error ?? this.#closedError());
+    this.#calls.rejectAll(end.error ?? this.#closedError(), !('error' in end));
     this.#wakeReader();
   }
 

@@ -111,11 +111,12 @@ export class PendingCalls {
     call.reject(error.retryable && call.sendings > 1 ? this.#noReply(call, error) : error);
   }
 
-  rejectAll(error: unknown): void {
+  rejectAll(error: unknown, isAborted: boolean): void {
     this.#send = undefined;
     for (const call of [...this.#sent.values(), ...this.#waiting.values()]) {
       this.#remove(call);
-      call.reject(error);
+      // A gateway still serves the calls that it has received from a client which leaves.
+      call.reject(isAborted && call.sendings > 0 ? this.#noReply(call, error as Error) : error);
     }
   }
 

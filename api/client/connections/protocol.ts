@@ -39,6 +39,8 @@ export interface ConnectionOpened {
   readonly since: number;
   /** The transient events that the client may send. */
   readonly clientEvents: readonly string[];
+  /** The time until the token expires, which ends this socket. */
+  readonly expiresInMs?: number | undefined;
 }
 
 export interface TransientFrame {

@@ -25,6 +25,10 @@ export interface ConnectionTransport {
   readonly open: (query: SocketQuery, listener: SocketListener) => ClientSocket;
   /** Prepares the next socket after the last has failed, such as with another node or a fresh token. Throws if none can help. */
   readonly recover: (error: Error, hasOpened: boolean) => void;
+  /** Fetches the token for the next socket, because that of the current one expires soon. */
+  readonly renewToken?: () => void;
+  /** Reports when the user leaves the page, and returns to it from the browser's cache. Returns a function that ends this. */
+  readonly watchPage?: (onChange: (isShown: boolean) => void) => () => void;
   /** Calls `act` after a delay, and returns a function that cancels this. */
   readonly after: (delayMs: number, act: () => void) => () => void;
   readonly nowMs: () => number;

@@ -15,10 +15,14 @@ import type {
 
 const NORMAL_CLOSURE = 1_000;
 const CONGESTED_BYTES = 256 * 1024;
+const HANDSHAKE_MS = 5_000;
 const CREDENTIAL_MS = 20_000;
 
-/** Marks an error that no further socket can avoid, such as one that the token function has thrown. */
-class FinalError extends Error {}
+/** The server that creates tokens may be restarting, so a connection that was open asks it again for this long. */
+const TOKEN_PATIENCE_MS = 60_000;
+
+/** Its cause is what the token function has thrown. */
+class TokenError extends Error {}
 
 export class WebSocketTransport implements ConnectionTransport {
   readonly nowMs = (): number => performance.now();
@@ -32,6 +36,8 @@ export class WebSocketTransport implements ConnectionTransport {
     | undefined;
   /** The tokens that were refused in a row. */
   #refusals = 0;
+  /** When the last socket that had opened was lost. */
+  #lostMs = Number.NEGATIVE_INFINITY;
 
   /** Throws ARGUMENT_INVALID if this runtime cannot open the WebSocket. */
   constructor(connection: Connection, actor: ActorAddress) {
@@ -56,7 +62,11 @@ export class WebSocketTransport implements ConnectionTransport {
     const connection = this.#connection;
     const { kind, key } = this.#actor;
     const { url } = connection;
-    const last = { url, credential: connection.credentialFor(this.#actor), hasCredential: false };
+    // Another user may have logged in since the client has cached its token.
+    const credential = this.#last
+      ? connection.credentialFor(this.#actor)
+      : connection.freshCredentialFor(this.#actor);
+    const last = { url, credential, hasCredential: false };
     this.#last = last;
     const path = `/v1/actors/${encodeURIComponent(kind)}/events?${queryOf({ key, ...query })}`;
     const waiting = new AbortController();
@@ -66,11 +76,11 @@ export class WebSocketTransport implements ConnectionTransport {
       if (!isClosed) onClose(error);
       isClosed = true;
     };
-    const connect = (credential: string | Error): void => {
-      if (credential instanceof Error) return fail(credential);
+    const connect = (token: string | Error): void => {
+      if (token instanceof Error) return fail(token);
       if (isClosed) return;
       last.hasCredential = true;
-      socket = openWebSocket(connection.baseOf(url), withIdInQuery(path), credential);
+      socket = openWebSocket(connection.baseOf(url), withIdInQuery(path), token);
       socket.addEventListener('message', ({ data }) => isClosed || onMessage(data));
       const lose = (): void => fail(new Error(`the WebSocket to ${url} was closed or refused`));
       socket.addEventListener('close', lose);
@@ -78,21 +88,48 @@ export class WebSocketTransport implements ConnectionTransport {
     };
     awaitCredential(CREDENTIAL_MS, waiting, last.credential)
       .then(connect)
-      .catch((cause: unknown) => fail(new FinalError('', { cause })));
+      .catch((cause: unknown) =>
+        fail(new TokenError(`the token function threw ${cause}`, { cause })),
+      );
     return {
       send: (text) => socket?.send(text),
       isCongested: () => (socket?.bufferedAmount ?? 0) > CONGESTED_BYTES,
       close: (isResuming) => {
         isClosed = true;
         waiting.abort();
-        socket?.close(isResuming ? RESUMING : NORMAL_CLOSURE);
+        if (socket) this.#close(socket, isResuming ? RESUMING : NORMAL_CLOSURE);
       },
     };
   }
 
+  /** A socket that is closed during its handshake sends no status, so the actor would wait for its client to return. */
+  #close(socket: WebSocket, status: number): void {
+    if (socket.readyState !== socket.CONNECTING || status === RESUMING) return socket.close(status);
+    const cancel = this.after(HANDSHAKE_MS, () => socket.close());
+    socket.addEventListener('open', () => socket.close(status));
+    socket.addEventListener('close', cancel);
+  }
+
+  /** If this fails, the next socket asks again. */
+  renewToken(): void {
+    this.#connection.freshCredentialFor(this.#actor).catch(() => undefined);
+  }
+
+  /** A browser keeps the sockets of a page in its back/forward cache open, and answers their pings. */
+  watchPage(onChange: (isShown: boolean) => void): () => void {
+    if (!('document' in globalThis)) return () => undefined;
+    const page = globalThis as unknown as EventTarget;
+    const watching = new AbortController();
+    page.addEventListener('pagehide', () => onChange(false), { signal: watching.signal });
+    page.addEventListener('pageshow', () => onChange(true), { signal: watching.signal });
+    return () => watching.abort();
+  }
+
   recover(error: Error, hasOpened: boolean): void {
     const connection = this.#connection;
-    if (error instanceof FinalError) throw error.cause;
+    if (hasOpened) this.#lostMs = this.nowMs();
+    if (error instanceof TokenError && this.nowMs() - this.#lostMs > TOKEN_PATIENCE_MS)
+      throw error.cause;
     if (!this.#last) return;
     const { url, credential, hasCredential } = this.#last;
     if (hasOpened) this.#refusals = 0;

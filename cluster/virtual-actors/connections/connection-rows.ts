@@ -14,13 +14,23 @@ import { type RowView, readField } from '../storage/row-view.ts';
 export interface StoredConnection extends ConnectionFacts, ConnectionSocket, OpenedConnection {
   /** Set from the turn in which the actor closes it, until its gateway has closed the socket. */
   readonly closeReason?: string;
+  /** Set if the actor has closed it and was then erased. Its `onDisconnect` would bring the actor back, and does not run. */
+  readonly isErased?: true;
 }
+
+/** A client may be offline when the actor closes its connection, so the reason is kept for as long as a token can last. */
+const CLOSE_REASON_MS = 3_600_000;
 
 const fieldOf = (id: string): string => FIELD.connection + connectionNameOf(id);
 
 /** Returns the connection that has the same name as an ID. */
 export const connectionNamedLike = (view: RowView, id: string): StoredConnection | undefined =>
   readField(view, fieldOf(id));
+
+/** Returns the reason with which the actor has closed the connection that has the same name as an ID, if it has. */
+export const closeReasonOf = (view: RowView, id: string): string | undefined =>
+  connectionNamedLike(view, id)?.closeReason ??
+  readField(view, FIELD.closedConnection + connectionNameOf(id));
 
 /** Yields the connections by name, after that of an ID. The caller must finish before it writes. */
 export function* connectionsIn(view: RowView, afterId?: string): Generator<StoredConnection> {
@@ -71,8 +81,15 @@ export function disconnectionRows(
     retryAtMs: nowMs,
     reason: 'it waits for its first attempt',
   };
-  return [
-    [key, fieldOf(connection.id), null],
-    [key, FIELD.failedMessage + connection.id, JSON.stringify(message), nowMs],
-  ];
+  const { id, closeReason, isErased } = connection;
+  const rows: Row[] = [[key, fieldOf(id), null]];
+  if (!isErased) rows.push([key, FIELD.failedMessage + id, JSON.stringify(message), nowMs]);
+  if (closeReason !== undefined)
+    rows.push([
+      key,
+      FIELD.closedConnection + connectionNameOf(id),
+      JSON.stringify(closeReason),
+      nowMs + CLOSE_REASON_MS,
+    ]);
+  return rows;
 }

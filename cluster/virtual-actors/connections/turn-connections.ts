@@ -9,14 +9,19 @@ import type { Row } from '../../../store/index.ts';
 import { lastEventIn } from '../event-feed.ts';
 import type { RowView } from '../storage/row-view.ts';
 import {
+  closeReasonOf,
   connectionNamedLike,
   connectionRow,
+  connectionsIn,
   openConnectionsIn,
   type StoredConnection,
 } from './connection-rows.ts';
 
 /** The connections in the context of a turn. Changes take effect with its commit. */
-export type VirtualConnections = Pick<TurnConnections, 'namedLike' | 'list' | 'open' | 'send'>;
+export type VirtualConnections = Pick<
+  TurnConnections,
+  'namedLike' | 'closeReasonOf' | 'list' | 'open' | 'send'
+>;
 
 export class TurnConnections {
   readonly messages: TransientMessage[] = [];
@@ -32,6 +37,10 @@ export class TurnConnections {
 
   namedLike(id: string): StoredConnection | undefined {
     return connectionNamedLike(this.#view, id);
+  }
+
+  closeReasonOf(id: string): string | undefined {
+    return closeReasonOf(this.#view, id);
   }
 
   list(afterId: string | undefined): Iterable<ConnectionFacts> {
@@ -59,8 +68,8 @@ export class TurnConnections {
   }
 
   /** A connection can end during a turn, so these rows must be committed at once, or they would bring it back. */
-  rows(key: string, nowMs: number): readonly Row[] {
-    if (!this.#opened && this.messages.length === 0) return [];
+  rows(key: string, nowMs: number, isErased: boolean): readonly Row[] {
+    if (!this.#opened && this.messages.length === 0 && !isErased) return [];
     const changed = new Map<string, StoredConnection>();
     const stored = (id: string): StoredConnection | undefined => {
       const found = this.namedLike(id);
@@ -73,6 +82,8 @@ export class TurnConnections {
       const closed = changed.get(message.to) ?? stored(message.to);
       if (closed) changed.set(closed.id, { closeReason: message.closeReason, ...closed });
     }
+    for (const each of isErased ? [...connectionsIn(this.#view), ...changed.values()] : [])
+      if (each.closeReason !== undefined) changed.set(each.id, { ...each, isErased: true });
     return Array.from(changed.values(), (each) => connectionRow(key, each, nowMs));
   }
 }

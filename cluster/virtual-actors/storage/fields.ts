@@ -2,6 +2,8 @@
 import type { FieldRange } from '../../../store/index.ts';
 
 export const FIELD = {
+  /** A prefix, followed by the name of a connection that the actor has closed. The value is the reason. */
+  closedConnection: 'b:',
   /** The size of the actor's storage and reminders, in bytes. */
   size: 'c',
   /** A prefix, followed by the name of a connection. */

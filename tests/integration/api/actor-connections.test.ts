@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { ActorPartition } from '../../../cluster/virtual-actors/storage/actor-partition.ts';
 import { valueIn } from '../../../contracts/index.ts';
@@ -74,6 +74,7 @@ async function startProxy() {
   const listener = createServer((client) => {
     const upstream = connect(Number(new URL(url).port), '127.0.0.1');
     proxy.sockets.push(client, upstream);
+    proxy.onSocket?.();
     for (const socket of [client, upstream]) socket.on('error', () => undefined);
     client.pipe(upstream);
     upstream.on('data', (data) => proxy.isDeaf || client.write(data));
@@ -271,6 +272,68 @@ it('closes a connection after the events of that turn, and its client stays away
   });
   await grace.sees(['said', 'out']);
   await logBecomes('kick', ['+Ada', '+Grace', '-Grace closed']);
+});
+
+it('tells a client that was offline that the actor has closed its connection', async () => {
+  const [token, secret] = [await tokenOf('absent', 'Ada'), `connection=${crypto.randomUUID()}`];
+  await room('absent').call.kick((await rawSocket('absent', token, secret)).first.connection);
+  await logBecomes('absent', ['+Ada', '-Ada closed']);
+  const { first } = await rawSocket('absent', token, secret);
+  expect(first.error).toMatchObject({
+    retryable: false,
+    detail: expect.stringContaining('you were rude'),
+  });
+});
+
+it('leaves an actor erased that has closed its connections in the same turn', async () => {
+  const ada = await enter('dissolved', 'Ada');
+  await room('dissolved').call.dissolve();
+  await ada.ended;
+  // Sockets are reported in order, so Ada's end is stored before Bo's.
+  await (await enter('dissolved', 'Bo')).connection.close();
+  await logBecomes('dissolved', ['+Bo', '-Bo left']);
+});
+
+it('ends a connection at once that its client closes during the handshake', async () => {
+  const proxy = await startProxy();
+  proxy.onSocket = () => void connection.close();
+  const token = await tokenOf('early', 'Ada');
+  const connection = new SkeinClient({ url: proxy.url, token }).actor('live', 'early').connect();
+  await logBecomes('early', ['+Ada', '-Ada left']);
+});
+
+it('asks for a new token for each connection, and again after a failure of the token function', async () => {
+  const proxy = await startProxy();
+  const answers = [await tokenOf('login', 'Ada'), await tokenOf('login', 'Bo')];
+  const client = new SkeinClient({ url: proxy.url, token: () => answers.shift() });
+  const first = client.actor('live', 'login').connect();
+  expect(await first.call.whoAmI()).toEqual({ name: 'Ada' });
+  await first.close();
+  const second = client.actor('live', 'login').connect();
+  onTestFinished(second.close);
+  expect(await second.call.whoAmI()).toEqual({ name: 'Bo' });
+  // A connection that is closed at once uses up the cached token.
+  answers.push(
+    '<h1>502 Bad Gateway</h1>',
+    '<h1>502 Bad Gateway</h1>',
+    await tokenOf('login', 'Bo'),
+  );
+  await client.actor('live', 'login').connect().close();
+  proxy.cut();
+  expect([await second.call.whoAmI(), answers]).toEqual([{ name: 'Bo' }, []]);
+});
+
+it('leaves with its page, and connects again when the browser restores that', async () => {
+  const page = new EventTarget();
+  vi.stubGlobal('document', {});
+  vi.stubGlobal('addEventListener', page.addEventListener.bind(page));
+  const entering = enter('cached', 'Ada');
+  vi.unstubAllGlobals();
+  await entering;
+  page.dispatchEvent(new Event('pagehide'));
+  await logBecomes('cached', ['+Ada', '-Ada left']);
+  page.dispatchEvent(new Event('pageshow'));
+  await logBecomes('cached', ['+Ada', '-Ada left', '+Ada']);
 });
 
 it('retries an onDisconnect that throws, and shows it to the operator', async () => {

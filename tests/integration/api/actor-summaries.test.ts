@@ -11,7 +11,7 @@ import { skeinInProcess } from '../../support/in-process-command.ts';
 const ticket = defineDurableActor({
   kind: 'ticket',
   state: () => ({ status: 'open', owner: null }),
-  summary: ({ status, owner }) => ({ status, owner }),
+  summary: ({ status, owner, rank }) => ({ status, owner, rank }),
   methods: {
     set: (state, fields) => void Object.assign(state, fields),
     erase: (_state, _input, ctx) => ctx.erase(),
@@ -33,6 +33,9 @@ await Promise.all(
   ),
 );
 await set('t01', { status: 'open' }, 'eve');
+const send = async ({ path }) =>
+  (await fetch(url + path, { headers: { authorization: `Bearer ${key}` } })).json();
+const app = actorsApi({ send });
 const keysIn = ({ actors }) => actors.map((actor) => actor.key);
 const open = names.filter((_, at) => at % 3 === 0);
 
@@ -61,11 +64,12 @@ it('filters on the command line and in skein/app', async () => {
     /^t01 .* status=open\n$/,
   );
   expect((await ls('--label', 'status=open')).code).toBe(2);
-  const send = async ({ path }) =>
-    (await fetch(url + path, { headers: { authorization: `Bearer ${key}` } })).json();
-  expect(keysIn(await actorsApi({ send }).list('ticket', { labels: { status: 'open' } }))).toEqual(
-    open,
-  );
+  expect(keysIn(await app.list('ticket', { labels: { status: 'open' } }))).toEqual(open);
+});
+
+it('finds a label that is a number by that number', async () => {
+  await set('v1', { status: 'closed', rank: 7 });
+  expect(keysIn(await app.list('ticket', { labels: { rank: 7 } }))).toEqual(['v1']);
 });
 
 it('follows a change, a repair and an erasure', async () => {
