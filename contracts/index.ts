@@ -21,6 +21,7 @@ export type {
 } from './actors/actor-repair.ts';
 export { type Address, formatAddress, parseAddress } from './actors/address.ts';
 export {
+  ACTOR_ERASED,
   type ActorSockets,
   type ClientEvent,
   type ClientEventBatch,

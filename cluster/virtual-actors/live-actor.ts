@@ -332,6 +332,7 @@ export class LiveActor implements LocalMailbox {
       text !== activation.text ||
       (!activation.isStored && rows.some(([, , value]) => value !== null));
     if (isChanged && !turn.wantsErasure) rows.push(stateRow(key, text, definition.version));
+    if (turn.wantsErasure) connections.closeAll();
     // A connection alone does not create its actor.
     for (const row of connections.rows(key, nowMs(), turn.wantsErasure)) rows.push(row);
     // The handler may have put shared objects into the state, so the next turn gets copies of them.

@@ -99,6 +99,9 @@ export interface EndedSocket {
   readonly closeReason?: string | undefined;
 }
 
+/** The reason with which an erasure closes the connections of its actor. */
+export const ACTOR_ERASED = 'the actor was erased';
+
 /** How often a gateway reports its connections. */
 export const CONNECTION_REPORT_MS = 5_000;
 

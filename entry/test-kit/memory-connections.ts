@@ -1,5 +1,6 @@
 /** The connections of an actor under test, and what the actor has sent to them. */
 import {
+  ACTOR_ERASED,
   type ActorEvent,
   type ConnectionFacts,
   type Json,
@@ -57,9 +58,10 @@ export class MemoryConnections {
     return this.#all.values().find(({ closeReason }) => closeReason !== undefined);
   }
 
-  /** The connections that an erased actor has closed get no `onDisconnect`. */
-  dropClosed(): void {
-    for (const each of this.#all) if (each.closeReason !== undefined) this.#all.delete(each);
+  /** An erasure closes every connection, without `onDisconnect`. */
+  erase(): void {
+    for (const each of this.#all) each.closeReason ??= ACTOR_ERASED;
+    this.#all.clear();
   }
 
   /** Delivers the events of a successful turn, and then closes the connections that it has closed. */

@@ -28,6 +28,7 @@ import {
   withReminder,
 } from '../../cluster/index.ts';
 import {
+  ACTOR_ERASED,
   type ActorEvent,
   assertKnownOptions,
   connectionEnded,
@@ -340,7 +341,9 @@ export class ActorTest {
     const facts = this.#connections.next(identity, this.#nowMs);
     const cause = { kind: 'connection', name: 'onConnect', connection: facts } as const;
     valueIn((await this.#execute(cause, this.#reminders)).result);
-    const connection = this.#connections.get(facts.id) as MemoryConnection;
+    const connection =
+      this.#connections.get(facts.id) ??
+      valueIn<never>(connectionEnded(`${this.#manifest.name}/${this.#key}`, ACTOR_ERASED));
     await this.#endClosed();
     const ask: Ask = async (type, payload) => {
       if (!this.#connections.get(facts.id)) {
@@ -556,7 +559,7 @@ export class ActorTest {
         output.clientEvents,
       );
     this.#connections.deliver(events, output);
-    if (output.erase) this.#connections.dropClosed();
+    if (output.erase) this.#connections.erase();
     for (const { payload = null, ...to } of output.messages ?? [])
       this.#sent.push({ ...to, payload: unpackValue(payload) as Json });
     this.#runRequests.push(...(output.runs ?? []));

@@ -226,8 +226,11 @@ export class ClientConnection {
     this.#dropSocket(error, true);
     try {
       if (refusal?.code === 'EVENTS_EXPIRED') this.#skipLostEvents(refusal);
-      // A kind that existed is missing only while the nodes that host it restart.
-      else if (refusal?.code !== 'SKILL_NOT_FOUND' || this.id === undefined)
+      // A pause ends, and a kind that existed is missing only while the nodes that host it restart.
+      else if (
+        refusal?.code !== 'ACTOR_PAUSED' &&
+        (refusal?.code !== 'SKILL_NOT_FOUND' || this.id === undefined)
+      )
         this.#transport.recover(error, openedMs !== undefined);
     } catch (thrown) {
       return this.#finish({ error: thrown });

@@ -80,7 +80,7 @@ export class WebSocketTransport implements ConnectionTransport {
       if (token instanceof Error) return fail(token);
       if (isClosed) return;
       last.hasCredential = true;
-      socket = openWebSocket(connection.baseOf(url), withIdInQuery(path), token);
+      socket = openWebSocket(connection.baseOf(url), withIdInQuery(path), token.trim());
       socket.addEventListener('message', ({ data }) => isClosed || onMessage(data));
       const lose = (): void => fail(new Error(`the WebSocket to ${url} was closed or refused`));
       socket.addEventListener('close', lose);

@@ -8,6 +8,7 @@ import {
   type Failure,
   type OpenedConnection,
   type Result,
+  type TimerHandle,
 } from '../../../contracts/index.ts';
 import type { BroadcastFrame } from '../../client/connections/protocol.ts';
 import type { Caller } from '../api-keys.ts';
@@ -59,6 +60,10 @@ export interface ConnectionDelivery extends Pick<ConnectionCallsParts, 'awaitRea
   }) => Promise<Failure | undefined>;
 }
 
+const CLOSING_MS = 2_000;
+const isClosedByActor = ({ error }: Failure): boolean =>
+  error.code === 'CONNECTION_CLOSED' && !error.retryable;
+
 const NAME_LENGTH = 16;
 const NONCE_LENGTH = 8;
 const hashOf = (text: string, length: number): string =>
@@ -80,13 +85,19 @@ export async function serveConnection(
   );
   const nonce = hashOf(`${held.gateway} ${held.socket}`, NONCE_LENGTH);
   const opening = { id: `${name}.${nonce}`, gateway: held.gateway, socket: held.socket };
-  let isClosedByActor = false;
+  let closing: TimerHandle | undefined;
+  let isFinal = false;
   try {
     const opened = await ask({ type: 'onConnect', opening });
     if (!opened.ok) return opened;
     const { id, ...start } = opened.value as OpenedConnection;
-    held.onEnded((reason) => delivery.end(connectionEnded(`${kind}/${key}`, reason)));
-    const { awaitReader, end } = delivery;
+    const { awaitReader } = delivery;
+    // A report or a call can learn of a close before the events that precede it have arrived. Those end the delivery themselves.
+    const end = (why: Failure): void => {
+      if (isClosedByActor(why)) closing ??= ports.timers.after(CLOSING_MS, () => delivery.end(why));
+      else delivery.end(why);
+    };
+    held.onEnded((reason) => end(connectionEnded(`${kind}/${key}`, reason)));
     const call = (attempt: CallAttempt) => ask({ ...attempt, connectionId: id });
     const calls = new ConnectionCalls({ socket, ports, awaitReader, end, ask: call });
     const clientEvents = (start.clientEvents ?? []).filter(
@@ -108,11 +119,12 @@ export async function serveConnection(
       since: Math.max(start.since, target.since ?? 0),
       clientEvents,
     });
-    isClosedByActor = failed?.error.code === 'CONNECTION_CLOSED' && !failed.error.retryable;
+    isFinal = failed !== undefined && isClosedByActor(failed);
     const finished = calls.finish();
     if (socket.hasLeft()) await finished;
     return failed;
   } finally {
-    held.release(socket.hasLeft() || isClosedByActor);
+    closing?.cancel();
+    held.release(socket.hasLeft() || isFinal);
   }
 }

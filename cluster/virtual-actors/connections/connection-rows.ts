@@ -14,7 +14,7 @@ import { type RowView, readField } from '../storage/row-view.ts';
 export interface StoredConnection extends ConnectionFacts, ConnectionSocket, OpenedConnection {
   /** Set from the turn in which the actor closes it, until its gateway has closed the socket. */
   readonly closeReason?: string;
-  /** Set if the actor has closed it and was then erased. Its `onDisconnect` would bring the actor back, and does not run. */
+  /** Set if the erasure of its actor has closed it. Its `onDisconnect` would bring the actor back, and does not run. */
   readonly isErased?: true;
 }
 

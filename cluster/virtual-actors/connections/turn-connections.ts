@@ -1,9 +1,10 @@
 /** What one turn does with the connections of its actor. */
-import type {
-  ConnectionFacts,
-  ConnectionSocket,
-  OpenedConnection,
-  TransientMessage,
+import {
+  ACTOR_ERASED,
+  type ConnectionFacts,
+  type ConnectionSocket,
+  type OpenedConnection,
+  type TransientMessage,
 } from '../../../contracts/index.ts';
 import type { Row } from '../../../store/index.ts';
 import { lastEventIn } from '../event-feed.ts';
@@ -67,9 +68,16 @@ export class TurnConnections {
     this.messages.push(message);
   }
 
+  /** Closes every connection of an actor that is being erased. */
+  closeAll(): void {
+    const opened = this.#opened?.isNew ? [this.#opened.connection] : [];
+    for (const { id } of [...connectionsIn(this.#view), ...opened])
+      this.send({ to: id, closeReason: ACTOR_ERASED });
+  }
+
   /** A connection can end during a turn, so these rows must be committed at once, or they would bring it back. */
   rows(key: string, nowMs: number, isErased: boolean): readonly Row[] {
-    if (!this.#opened && this.messages.length === 0 && !isErased) return [];
+    if (!this.#opened && this.messages.length === 0) return [];
     const changed = new Map<string, StoredConnection>();
     const stored = (id: string): StoredConnection | undefined => {
       const found = this.namedLike(id);
@@ -80,10 +88,13 @@ export class TurnConnections {
     for (const message of this.messages) {
       if (!('closeReason' in message)) continue;
       const closed = changed.get(message.to) ?? stored(message.to);
-      if (closed) changed.set(closed.id, { closeReason: message.closeReason, ...closed });
+      if (closed)
+        changed.set(closed.id, {
+          closeReason: message.closeReason,
+          ...closed,
+          ...(isErased && { isErased }),
+        });
     }
-    for (const each of isErased ? [...connectionsIn(this.#view), ...changed.values()] : [])
-      if (each.closeReason !== undefined) changed.set(each.id, { ...each, isErased: true });
     return Array.from(changed.values(), (each) => connectionRow(key, each, nowMs));
   }
 }

@@ -274,6 +274,18 @@ it('closes a connection after the events of that turn, and its client stays away
   await logBecomes('kick', ['+Ada', '+Grace', '-Grace closed']);
 });
 
+it('lets a connection wait while its actor is paused, and accepts a token with a line break', async () => {
+  const operator = new SkeinClient({ url, key: gateway.keyOf('default', 'operator') }).actorRepairs;
+  await operator.pause('live', 'paused');
+  const refused = Promise.withResolvers();
+  const client = new SkeinClient({ url, token: `${await tokenOf('paused', 'Ada')}\n` });
+  const connection = client.actor('live', 'paused').connect({ onStatus: refused.resolve });
+  onTestFinished(connection.close);
+  expect((await refused.promise).error.code).toBe('ACTOR_PAUSED');
+  await operator.resume('live', 'paused');
+  expect(await connection.call.log()).toEqual(['+Ada']);
+});
+
 it('tells a client that was offline that the actor has closed its connection', async () => {
   const [token, secret] = [await tokenOf('absent', 'Ada'), `connection=${crypto.randomUUID()}`];
   await room('absent').call.kick((await rawSocket('absent', token, secret)).first.connection);
@@ -285,10 +297,10 @@ it('tells a client that was offline that the actor has closed its connection', a
   });
 });
 
-it('leaves an actor erased that has closed its connections in the same turn', async () => {
+it('closes the connections of an erased actor, without an onDisconnect that would bring it back', async () => {
   const ada = await enter('dissolved', 'Ada');
   await room('dissolved').call.dissolve();
-  await ada.ended;
+  expect((await ada.ended).message).toContain('the actor was erased');
   // Sockets are reported in order, so Ada's end is stored before Bo's.
   await (await enter('dissolved', 'Bo')).connection.close();
   await logBecomes('dissolved', ['+Bo', '-Bo left']);

@@ -86,7 +86,8 @@ it('does not bring an erased actor back when a client leaves', async () => {
   await client.call.add();
   await client.call.erase();
   await client.close();
-  expect(actor.state).toBeNull();
+  await (await actor.connect()).close();
+  expect([actor.state, client.closeReason]).toEqual([null, 'the actor was erased']);
 });
 
 it('derives the summary from the state, and refuses a label that is no text, number or boolean', async () => {
