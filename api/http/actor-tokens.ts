@@ -15,6 +15,7 @@ import {
 import { RUN_KIND } from '../client/protocol.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { Caller, TokenScope } from './api-keys.ts';
+import type { TenantCache } from './tenant-cache.ts';
 
 const PREFIX = 'skein_token_';
 /** The key changes with the cluster's data key, and when the node joins a cluster, which a gateway in its own process outlives. */
@@ -27,6 +28,8 @@ interface Claims extends TokenScope {
   readonly tenant: TenantId;
   /** Set if its creator had less than the role `runner`. */
   readonly role?: 'reader';
+  /** When its tenant was created, if that has a record. The token is not valid for a later tenant of the same name. */
+  readonly bornAtMs?: number;
 }
 
 /** The first key signs, and all verify. */
@@ -45,11 +48,17 @@ export const tokenExpired = ({ expiresAtMs }: TokenScope): Failure =>
 export class ActorTokens {
   readonly #node: Pick<ControlClient, 'get'>;
   readonly #clock: Ports['clock'];
+  readonly #tenants: Pick<TenantCache, 'of' | 'refreshIfOld'>;
   #keys: Promise<Result<Keys>> | undefined;
   #lastKeys: Keys | undefined;
   #validUntilMs = 0;
 
-  constructor(node: Pick<ControlClient, 'get'>, clock: Ports['clock']) {
+  constructor(
+    node: Pick<ControlClient, 'get'>,
+    clock: Ports['clock'],
+    tenants: Pick<TenantCache, 'of' | 'refreshIfOld'>,
+  ) {
+    this.#tenants = tenants;
     this.#node = node;
     this.#clock = clock;
   }
@@ -63,11 +72,13 @@ export class ActorTokens {
     const keys = await this.#currentKeys();
     if (!keys.ok) return keys;
     const expiresAtMs = Math.floor(this.#clock.wallMs()) + lifetimeMs;
+    const record = this.#tenants.of(tenant);
     const claims: Claims = {
       id,
       name,
       tenant,
       ...(role === 'reader' && { role }),
+      ...(record && record.state !== 'deleted' && { bornAtMs: record.createdAtMs }),
       ...scope,
       expiresAtMs,
     };
@@ -89,8 +100,18 @@ export class ActorTokens {
         reason: 'it was altered, or another cluster created it, or the data key has been rotated',
       });
     const json = Buffer.from(text.slice(PREFIX.length), 'base64url').toString();
-    const { id, name, tenant, role = 'runner', ...scope } = JSON.parse(json) as Claims;
+    const {
+      id,
+      name,
+      tenant,
+      role = 'runner',
+      bornAtMs = Infinity,
+      ...scope
+    } = JSON.parse(json) as Claims;
     if (scope.expiresAtMs <= this.#clock.wallMs()) return tokenExpired(scope);
+    await this.#tenants.refreshIfOld(tenant);
+    if ((this.#tenants.of(tenant)?.createdAtMs ?? 0) > bornAtMs)
+      return failure('TOKEN_INVALID', { reason: 'its tenant has been deleted' });
     return success({ id, name, tenant, role, scope });
   }
 

@@ -147,7 +147,7 @@ export function createRouter(options: RouterOptions): Router {
   const { node, quotas, dataDir, version } = context;
   const operations = operationsWith(extensions);
   const events = new EventStreams(node, timers);
-  const tokens = new ActorTokens(node, ports.clock);
+  const tokens = new ActorTokens(node, ports.clock, tenants.records);
   const tokenOperations = new RouteTable(operations.filter(({ takesToken }) => takesToken));
   const limits = new RequestLimits();
   const callbacks = new CallbackRoutes(node, limits);
