@@ -26,6 +26,8 @@ export interface RunMessage {
   readonly callerTrace?: TraceHeaders | undefined;
   /** The context of the turn's caller, which a new run inherits. */
   readonly context?: CallerContext | undefined;
+  /** The time of the turn. The message is delivered later, and the runs that it starts must see the events in between. */
+  readonly requestedAtMs?: number;
 }
 
 const TASK_BYTES = 16;
@@ -66,7 +68,7 @@ export function sendRunRequests(
   requests: readonly RunsRequest[],
   code: SkillPackage,
   { tenant, callerTrace, context }: Pick<DurableActorTurn, 'tenant' | 'callerTrace' | 'context'>,
-  { address, trace, random, send }: VirtualContext,
+  { address, clock, trace, random, send }: VirtualContext,
 ): void {
   for (const request of requests) {
     const sender = {
@@ -83,6 +85,7 @@ export function sendRunRequests(
       request,
       sender,
       callerTrace: trace ? causedBy(trace, callerTrace) : callerTrace,
+      ...(startsRuns && { requestedAtMs: Math.floor(clock.wallMs()) }),
       ...(startsRuns && context && { context }),
       ...(request.action === 'start' &&
         code.deployment && { deployment: { ...code.deployment, workflows: [] } }),

@@ -131,6 +131,7 @@ const ForwardedRunSchema = Type.Object({
     startByMs: Type.Optional(Type.Number({ minimum: 0 })),
     seed: Type.Optional(run),
     senderNonce: some,
+    requestedAtMs: Type.Optional(Type.Number({ minimum: 0 })),
     callerTrace: Type.Optional(TraceHeadersSchema),
   }),
   skills: Type.Record(

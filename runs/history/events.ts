@@ -44,6 +44,8 @@ export interface RunStarted {
   readonly nonce?: string;
   /** The `nonce` of the run that started this one with `ctx.runs.start`. */
   readonly senderNonce?: string;
+  /** The time of the actor's turn that asked for this run. Its waits for events look back to then. */
+  readonly requestedAtMs?: number;
   /** Set if a run with this ID has been erased. Idempotency keys and random numbers then also depend on it. */
   readonly seed?: RunId;
   /** Set if the run uses flow control, which follows the order of these times. */

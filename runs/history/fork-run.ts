@@ -188,6 +188,7 @@ export async function forkStarted(
     traceparent: ___,
     traceLink: _link,
     acceptedAtMs: _accepted,
+    requestedAtMs: _requested,
     startByMs: _deadline,
     seed: _seed,
     ...started

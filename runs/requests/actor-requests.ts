@@ -57,13 +57,14 @@ function receiverOf(request: RunMessage['request']): Readonly<Record<string, unk
 }
 
 async function send(
-  { request, sender, callerTrace, context, deployment }: RunMessage,
+  { request, sender, callerTrace, context, deployment, requestedAtMs }: RunMessage,
   { system, workflows, registry, deployments, terms, stopping }: ActorRequestParts,
 ): Promise<Result<unknown>> {
   const sending: Sending = {
     system,
     sender,
     callerTrace,
+    requestedAtMs,
     calls: workflows.calls,
     abort: stopping,
     deliver: async (delivery) =>

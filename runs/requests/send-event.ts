@@ -29,7 +29,7 @@ export async function sendEvent(
   request: Extract<RunsRequest, { readonly action: 'publish' }>,
   sending: EventSending,
 ): Promise<Result<{ readonly id: string }>> {
-  const { calls, sender, abort, callerTrace, context, publish } = sending;
+  const { calls, sender, abort, callerTrace, context, publish, requestedAtMs } = sending;
   const { name, payload, options } = request;
   if (eventChainLength(callerTrace) >= LIMITS.eventChain)
     return failure('WORKFLOW_LIMIT_EXCEEDED', {
@@ -55,6 +55,7 @@ export async function sendEvent(
     publisher: sender.by,
     ...(payload !== undefined && { payload }),
     ...(context && { context }),
+    ...(requestedAtMs !== undefined && { requestedAtMs }),
     ...(callerTrace && { callerTrace: withChainedEvent(callerTrace) }),
   });
   return published.ok ? success({ id }) : published;

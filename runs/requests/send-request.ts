@@ -31,7 +31,7 @@ export interface StartBasis extends Pick<RunDefinition, 'terms' | 'folder' | 'wo
   readonly budget?: RunDefinition['plan']['budget'];
 }
 
-export interface Sending extends Pick<RunDefinition, 'callerTrace'> {
+export interface Sending extends Pick<RunDefinition, 'callerTrace' | 'requestedAtMs'> {
   readonly system: ActorSystem;
   readonly calls: WorkflowParts['calls'];
   readonly sender: RunsSender;
@@ -75,13 +75,14 @@ export async function sendStart(
   const allowed = await authorize(request, { workflow: basis.name, key }, sending);
   if (!allowed.ok) return allowed;
   const { correlationId, context } = beginTrace(system, undefined, { callerTrace });
-  const { nonce: senderNonce } = sending;
+  const { nonce: senderNonce, requestedAtMs } = sending;
   const run = {
     definition: {
       ...definition.value,
       correlationId,
       callerTrace,
       ...(senderNonce && { senderNonce }),
+      ...(requestedAtMs !== undefined && { requestedAtMs }),
     },
     context,
   };

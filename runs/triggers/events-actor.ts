@@ -56,6 +56,8 @@ export interface AcceptedEvent extends NewEvent {
   readonly series?: EventSeries;
   /** The run or the actor that has published it. */
   readonly publisher?: string;
+  /** See `EventHead`. */
+  readonly requestedAtMs?: number;
 }
 
 interface WaitingEvent extends Omit<AcceptedEvent, 'payload'> {
@@ -277,12 +279,13 @@ class Events {
   ): boolean {
     // A node of release 454d930a, which may own this actor next, would never delete the event.
     if (!this.#state.waits && refuseBeforeUpgrade('event', parts.format?.())) return false;
-    const { name, id, publisher } = event;
+    const { name, id, publisher, requestedAtMs } = event;
     const head = {
       name,
       id,
       runs: [...runs.map((run) => run.id), ...(publisher === undefined ? [] : [publisher])],
       labels: Object.entries(labelsOf(event)).map((label) => label.join('=')),
+      requestedAtMs,
       droppedBy: runs.length === 0 ? webhook : undefined,
       omittedBytes: outline?.bytes,
       traceparent: event.callerTrace?.traceparent,

@@ -123,7 +123,7 @@ export function waitRequestOf(
     name,
     match,
     nowMs,
-    sinceMs: record.startedAtMs,
+    sinceMs: Math.min(record.startedAtMs, record.started.requestedAtMs ?? Infinity),
     origin: origin && { name: origin.name, id: origin.id },
     after: wait.after ?? cursor,
     seen: [...seen, ...(inherited?.filters.slice(-SEEN_EVENTS_MAX).map(([, at]) => at) ?? [])],

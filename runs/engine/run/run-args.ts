@@ -256,6 +256,7 @@ export function runStarted(
     behaviour,
     ...(isWorkflow && isNewFormat && { nonce: nonceOf(correlationId, clock.wallMs()) }),
     ...(args.senderNonce && { senderNonce: args.senderNonce }),
+    ...(args.requestedAtMs === undefined ? {} : { requestedAtMs: args.requestedAtMs }),
     ...(seed && { seed }),
     ...(seed && isWorkflow && { inherited: { seed, runId } }),
     ...(args.acceptedAtMs === undefined ? {} : { acceptedAtMs: args.acceptedAtMs }),

@@ -38,6 +38,8 @@ export interface RunDefinition {
   /** See `RunStarted`. Only the definition of a new run has it. */
   readonly senderNonce?: string | undefined;
   /** See `RunStarted`. Only the definition of a new run has it. */
+  readonly requestedAtMs?: number | undefined;
+  /** See `RunStarted`. Only the definition of a new run has it. */
   readonly traceLink?: string | undefined;
   /** The ancestors with flow control that cannot finish before this run. */
   readonly awaitedBy?: readonly { readonly runId: RunId; readonly workflow: string }[] | undefined;

@@ -186,11 +186,21 @@ export class EventMatcher {
    * Returns the position after which a new wait sees events. The request's time in transit looks like a clock that is
    * ahead, so the window is corrected only towards being wider.
    */
-  #windowOf({ after, origin, sinceMs, nowMs: sentAtMs }: WaitRequest): number {
+  #windowOf(request: WaitRequest): number {
+    const { after, sinceMs, nowMs: sentAtMs } = request;
     const { nowMs } = this.#parts;
     const startMs = sinceMs + Math.min(0, nowMs - sentAtMs);
-    const start = after ?? (origin && this.#events.positionOf(origin)) ?? startMs * 1_000 - 1;
+    const start = after ?? this.#originOf(request) ?? startMs * 1_000 - 1;
     return Math.max(0, Math.floor(start), Math.floor(nowMs - LIMITS.recentEventMs) * 1_000);
+  }
+
+  /** Returns the position from which the run of an event looks back, if that event is still kept. */
+  #originOf({ origin, name }: WaitRequest): number | undefined {
+    const position = origin && this.#events.positionOf(origin);
+    // Events of one name keep their order, so that a run never gets the one that started it.
+    if (position === undefined || origin?.name === name) return position;
+    const { requestedAtMs = Infinity } = this.#events.get(position) ?? {};
+    return Math.min(position, requestedAtMs * 1_000 - 1);
   }
 
   /** Returns the event at a position, unless it came after the wait's deadline. */

@@ -3,7 +3,7 @@
  * adds the values. An event belongs to at most one group of each shape, so finding its waits takes one lookup a shape.
  */
 import { hash } from 'node:crypto';
-import type { EventFilter, Json } from '../../../contracts/index.ts';
+import { type EventFilter, type Json, VALUE_TAG } from '../../../contracts/index.ts';
 
 /** The paths of a filter, sorted. */
 export type Shape = readonly string[];
@@ -34,10 +34,17 @@ export function groupOfFilter(filter: EventFilter): string {
   return groupOf(filter.name, shape, values);
 }
 
+/** An object that has the key `$skein` or `__proto__` travels as a list of pairs. */
+function fieldOf(value: Json | undefined, field: string): Json | undefined {
+  if (!isContainer(value)) return undefined;
+  if (value[VALUE_TAG] === 'Object' && Array.isArray(value.value))
+    return value.value.find((pair) => Array.isArray(pair) && pair[0] === field)?.[1];
+  return Object.hasOwn(value, field) ? value[field] : undefined;
+}
+
 function valueAt(payload: Json | undefined, path: string): Json | undefined {
   let value = payload;
-  for (const field of path.split('.'))
-    value = isContainer(value) && Object.hasOwn(value, field) ? value[field] : undefined;
+  for (const field of path.split('.')) value = fieldOf(value, field);
   return value;
 }
 

@@ -26,6 +26,8 @@ export interface EventHead {
   readonly runs: readonly string[];
   /** Its labels as `NAME=VALUE`, which select it for an erasure too. */
   readonly labels: readonly string[];
+  /** The time of the actor's turn that has published it, which is before its outbox delivered it. */
+  readonly requestedAtMs?: number | undefined;
   /** The trace of its publisher. */
   readonly traceparent?: string | undefined;
   /** The webhook that has logged its delivery as dropped. */

@@ -71,6 +71,8 @@ export interface EventFromCode extends Pick<NewEvent, 'name' | 'id' | 'context'>
   readonly callerTrace?: TraceHeaders;
   /** The ID of the run, or the address of the actor. */
   readonly publisher: string;
+  /** See `EventHead`. */
+  readonly requestedAtMs?: number;
 }
 
 /** How runs and actors reach the events of their tenant. Each method is safe to repeat. */

@@ -75,6 +75,16 @@ it("a workflow's and an actor's event wakes runs, and starts subscribers with th
   ]);
 });
 
+it("the runs that an actor starts get an event that has overtaken the actor's outbox", async () => {
+  await app.publish('early', 'stale');
+  await app.actor('relay', 'one').call.startAndReply(8);
+  const runs = await until('all runs have started', async () => {
+    const { runs } = await app.runs.list({ labels: { by: 'relay' } });
+    return runs.length === 8 && runs;
+  });
+  expect(await Promise.all(runs.map(({ id }) => app.run(id).result()))).toEqual(Array(8).fill(8));
+});
+
 it('a turn that fails publishes nothing', async () => {
   const run = await waiting('turn');
   const { publish } = app.actor('relay', 'one').call;

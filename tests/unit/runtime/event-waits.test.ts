@@ -1,6 +1,6 @@
 /** What a tenant's events actor does for the runs that wait for events, on virtual time. */
 import { describe, expect, it } from 'vitest';
-import { failure, LIMITS } from '../../../contracts/index.ts';
+import { encodeValue, failure, LIMITS } from '../../../contracts/index.ts';
 import { outlineOf } from '../../../runs/index.ts';
 import { deliverWaitNotice } from '../../../runs/requests/wait-notices.ts';
 import { EventMatcher, emptyMatcher } from '../../../runs/triggers/waits/event-matcher.ts';
@@ -63,6 +63,26 @@ describe('a wait', () => {
     await world.time.advance(60_000);
     const origin = { name: 'reply', id: 'first' };
     expect((await wait('a', {}, { origin })).event.id).toBe('second');
+  });
+
+  it("looks back to the actor's turn that has published the event of its run", async () => {
+    const { world, nowMs, wait, publish } = tenant();
+    await publish('before', 1);
+    await world.time.advance(5);
+    const requestedAtMs = nowMs();
+    await publish('between', 2);
+    await publish('same name', 3, 'opened');
+    await world.time.advance(50);
+    const origin = { name: 'opened', id: 'late' };
+    await world.forRun('publish', { ...origin, publisher: 'desk/one', requestedAtMs });
+    expect((await wait('a', {}, { origin })).event.id).toBe('between');
+    expect((await wait('b', {}, { origin, name: 'opened' })).event).toBeUndefined();
+  });
+
+  it('matches the fields of an object that has the key $skein', async () => {
+    const { wait, publish } = tenant();
+    await publish('odd', encodeValue({ $skein: 1, ticket: { $skein: 2, id: 7 } }));
+    expect((await wait('a', { 'ticket.id': 7, $skein: 1 }, { sinceMs: 0 })).event.id).toBe('odd');
   });
 
   it("misses nothing because its node's clock is ahead", async () => {

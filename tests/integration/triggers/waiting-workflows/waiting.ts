@@ -28,5 +28,10 @@ export const relay = defineDurableActor({
     publish(_, calls, ctx) {
       for (const args of calls) ctx.runs.publish(...args);
     },
+    startAndReply(_, count, ctx) {
+      for (let at = 0; at < count; at++)
+        ctx.runs.start('waits', ['early', {}], { labels: { by: 'relay' } });
+      ctx.runs.publish('early', count);
+    },
   },
 });
