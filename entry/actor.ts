@@ -101,6 +101,11 @@ export function defineDurableActor<
   Version extends number = number,
   Migrations = unknown,
   Requested = AnyDurableActor['capabilities'],
+  ClientEvent extends keyof Transient & string = IfInferred<
+    Length,
+    never,
+    keyof Transient & string
+  >,
 >(
   definition: InferredActor<
     ProbedName<Kind, Length>,
@@ -115,9 +120,19 @@ export function defineDurableActor<
     ReadOnly,
     Version,
     Migrations,
-    Requested
+    Requested,
+    ClientEvent
   >,
-): DefinedActor<Kind, State, TestableMethods<Methods, Events>, Input, Events, Transient, Identity> {
+): DefinedActor<
+  Kind,
+  State,
+  TestableMethods<Methods, Events>,
+  Input,
+  Events,
+  Transient,
+  Identity,
+  ClientEvent
+> {
   const problem = problemOf(definition);
   if (problem === undefined) return definition as never;
   throw Object.assign(new TypeError(`defineDurableActor: ${problem}`), {

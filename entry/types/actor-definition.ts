@@ -110,7 +110,10 @@ export interface DefinedActor<
   Events,
   Transient = NoSchemas,
   Identity = unknown,
+  ClientEvent extends keyof NotInferred<Transient> & string = keyof NotInferred<Transient> & string,
 > extends DurableActor<Kind, State, Methods, Input, Events, Transient, Identity> {
+  /** The `transientEvents` that a client may send. */
+  readonly clientEvents?: readonly ClientEvent[];
   /** A unit test may call a handler with a `ctx` that has only what it uses. */
   readonly reminders?: Readonly<
     // biome-ignore lint/suspicious/noExplicitAny: The context gains members with new releases.

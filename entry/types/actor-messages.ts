@@ -55,8 +55,12 @@ export type TransientEventOf<Actor> = {
   };
 }[keyof SchemasOf<Actor, 'transientEvents'> & string];
 
+type ClientEventOf<Actor> = Actor extends { readonly clientEvents?: readonly (infer Name)[] }
+  ? Name & keyof SchemasOf<Actor, 'transientEvents'> & string
+  : never;
+
 /** Sends one of an actor's `clientEvents`. */
-export type Broadcast<Actor> = <Type extends keyof SchemasOf<Actor, 'transientEvents'> & string>(
+export type Broadcast<Actor> = <Type extends ClientEventOf<Actor>>(
   type: Type,
   ...payload: Argument<TypeIn<SchemasOf<Actor, 'transientEvents'>[Type], 'input'>>
 ) => void;

@@ -49,6 +49,7 @@ type Checked =
   | 'readOnly'
   | 'reminders'
   | 'capabilities'
+  | 'clientEvents'
   | 'onConnect'
   | 'onDisconnect';
 
@@ -67,6 +68,7 @@ export interface InferredActor<
   Version extends number,
   Migrations,
   Requested,
+  ClientEvent,
 > extends Omit<
     DurableActor<
       Kind,
@@ -101,6 +103,11 @@ export interface InferredActor<
   };
   /** The capabilities that the actor requests. Default: only `log`. */
   readonly capabilities?: CheckedCapabilities<Requested>;
+  /**
+   * The `transientEvents` that a client may send to the other connections itself. No turn runs for one, so nothing can
+   * validate it, and its schema must be `typed()`.
+   */
+  readonly clientEvents?: readonly ClientEvent[];
   /** Handles a new connection, before any of its calls. If it throws, the connection is refused. */
   readonly onConnect?: Method<
     NotInferred<State>,

@@ -95,8 +95,10 @@ const summaryOf = (actor, state, key) => {
   const labels = actor.summary(state, key);
   if (!isObject(labels) || !isPlain(labels)) throw new InvalidValue('/summary', labels instanceof Promise ? 'a promise' : String(labels), 'a plain object of labels');
   return Object.fromEntries(Object.entries(labels).filter(([, value]) => value !== undefined && value !== null).map(([name, value]) => {
-    if (['string', 'number', 'boolean'].includes(typeof value)) return [name, String(copyOf(value, '/summary/' + name))];
-    throw new InvalidValue('/summary/' + name, 'a value of the type ' + typeof value, 'a string, a number or a boolean');
+    const pointer = '/summary/' + name;
+    if (!/^[A-Za-z0-9._-]{1,64}$/.test(name)) throw new InvalidValue(pointer, 'the label name ' + JSON.stringify(name), 'up to 64 letters, digits, dots, - and _');
+    if (['string', 'number', 'boolean'].includes(typeof value)) return [name, String(copyOf(value, pointer))];
+    throw new InvalidValue(pointer, 'a value of the type ' + (value.constructor?.name ?? typeof value), 'a string, a number or a boolean');
   }));
 };
 

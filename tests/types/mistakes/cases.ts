@@ -345,6 +345,16 @@ export const MISTAKES: readonly Mistake[] = [
     "Property 'id' does not exist",
   ),
   mistake(
+    'a client that sends an event which only the actor may send',
+    `app.actor<typeof room>('room', 'a').connect().broadcast('«typing¦welcome»', 'ada');`,
+    `parameter of type '"typing"'`,
+  ),
+  mistake(
+    'a misspelt name in clientEvents',
+    acting('', `clientEvents: ['«typing¦typed»'],`),
+    `type '"typing"'`,
+  ),
+  mistake(
     'a token with another identity',
     `await app.actor<typeof room>('room', 'a').createToken({ identity: { user: «'ada'¦7» } });`,
     "'number' is not assignable to type 'string'",

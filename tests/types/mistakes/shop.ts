@@ -44,6 +44,8 @@ export const room = defineDurableActor({
   kind: 'room',
   identity: z.object({ user: z.string() }),
   events: { said: typed<{ text: string }>(), left: typed<{ user: string }>() },
+  transientEvents: { typing: typed<string>(), welcome: typed<string>() },
+  clientEvents: ['typing'],
   methods: { say: (_state, text: string, ctx) => ctx.publish('said', { text }) },
 });
 

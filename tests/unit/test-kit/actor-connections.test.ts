@@ -106,6 +106,17 @@ it('derives the summary from the state, and refuses a label that is no text, num
   expect(actor.summary.owner).toBe('ada');
 });
 
+it('explains a label whose name or type a summary cannot have', async () => {
+  const odd = defineDurableActor({
+    kind: 'odd',
+    summary: ({ labels }) => labels,
+    methods: { set: (state, labels) => void Object.assign(state, { labels }) },
+  });
+  const { call } = await testActor({ actor: odd });
+  await expect(call.set({ 'due date': 1 })).rejects.toThrow('up to 64 letters');
+  await expect(call.set({ due: new Date(1) })).rejects.toThrow('a value of the type Date');
+});
+
 it('keeps rich values through reminders, migrations, events and requests for runs', async () => {
   const shared = new Map();
   const diary = defineDurableActor({
