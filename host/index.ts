@@ -104,6 +104,7 @@ export { defaultHostMemoryMiB, type Machine, readMachine } from './machine.ts';
 export { moduleBeside, programBeside } from './module-beside.ts';
 export { requestVia } from './proxy-agent.ts';
 export { proxyToNode, webSocketAgent } from './proxy-route.ts';
+export { returnable } from './returnable.ts';
 export { S3Client } from './s3-client.ts';
 export { SharedValue } from './shared-value.ts';
 export { signalProcess } from './signal-process.ts';

@@ -1,4 +1,5 @@
 /** The typed client of one actor, over HTTP. */
+
 import type {
   ActorCallOptions,
   ActorClient,
@@ -18,6 +19,7 @@ import { WebSocketTransport } from './connections/websocket-transport.ts';
 import { invalidArgument, refuseUnknown, SkeinHttpError } from './http-error.ts';
 import { queryOf } from './request-parts.ts';
 import { type EventSourceOf, subscribe } from './subscription.ts';
+import { returnable } from './waiting.ts';
 
 /** `await` and `JSON.stringify` look these up, which must not call the actor. */
 const NOT_METHODS: ReadonlySet<string> = new Set(['then', 'toJSON']);
@@ -123,7 +125,10 @@ export function actorClientOf<Actor extends AnyDurableActor>(
         return opened.id;
       },
       call: methodsOf<Actor>((message, given) => opened.call(message, given)),
-      events: (given) => opened.events(given) as ReturnType<ActorConnection<Actor>['events']>,
+      events: (given) =>
+        returnable((signal) => opened.events({ ...given, signal }), given?.signal) as ReturnType<
+          ActorConnection<Actor>['events']
+        >,
       broadcast: (type, ...[payload]) => opened.broadcast(type, payload),
       close: () => opened.close(),
     };

@@ -1,4 +1,5 @@
 /** Subscribes to the events of an actor or a run, and resumes on any node after the last one that was yielded. */
+
 import type { ActorEventOptions } from '../../entry/actor.ts';
 import {
   type ActorAddress,
@@ -10,7 +11,7 @@ import { readMessages, type StreamRequest } from './event-transports.ts';
 import { refuseUnknown, SkeinHttpError } from './http-error.ts';
 import { Patience } from './patience.ts';
 import type { StreamEnd } from './protocol.ts';
-import { abortAfter, awaitCredential, backoffMs, pause } from './waiting.ts';
+import { abortAfter, awaitCredential, backoffMs, pause, returnable } from './waiting.ts';
 
 /** A connection counts as lost after two missed heartbeats. */
 const SILENCE_MS = 25_000;
@@ -39,7 +40,14 @@ export interface EventSourceOf<Event> {
 type Options = { readonly [Name in keyof ActorEventOptions]: ActorEventOptions[Name] | undefined };
 
 /** Ends when the run succeeds or the signal aborts. Throws the error of the run, or one that no retry can fix. */
-export async function* subscribe<Event>(
+export const subscribe = <Event>(
+  connection: Connection,
+  source: EventSourceOf<Event>,
+  options: Options,
+): AsyncGenerator<Event, void, undefined> =>
+  returnable((signal) => follow(connection, source, { ...options, signal }), options.signal);
+
+async function* follow<Event>(
   connection: Connection,
   source: EventSourceOf<Event>,
   options: Options,

@@ -1,5 +1,7 @@
 /** The delays and timeouts of the client. */
 
+export { returnable } from '../../host/returnable.ts';
+
 const FIRST_DELAY_MS = 50;
 const DELAY_MAX_MS = 1_000;
 

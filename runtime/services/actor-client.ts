@@ -18,6 +18,7 @@ import type {
   ActorEventOptions,
   AnyDurableActor,
 } from '../../entry/actor.ts';
+import { returnable } from '../../host/index.ts';
 import type { ActorLocator } from './actor-locator.ts';
 
 const CALL_OPTIONS = knownOptions<ActorCallOptions>({
@@ -63,19 +64,19 @@ export function actorClient<Actor extends AnyDurableActor>(
   );
   const events = (options: ActorEventOptions = {}) => {
     assertKnownOptions('events', EVENT_OPTIONS, options);
-    const { after, signal, onStatus } = options;
+    const { after, onStatus } = options;
     const { queries } = actors.virtual;
     // The position is read now, because a generator does not start before its first `next`.
     const position = resultOf(async () => {
       const stored = valueIn(await actors.locate({ kind, tenant, key }, { timeoutMs }));
       return { stored, last: after ?? valueIn(await queries.events(stored.kind, stored.key)).last };
     });
-    return (async function* () {
+    return returnable(async function* (signal) {
       const { stored, last } = valueIn(await position);
       onStatus?.({ isConnected: true });
       for await (const event of queries.subscribe(stored.kind, stored.key, { after: last, signal }))
         yield { ...event, payload: unpackValue(event.payload) };
-    })();
+    }, options.signal);
   };
   return { kind, key, call, events } as ActorClient<Actor>;
 }

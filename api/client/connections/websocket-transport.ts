@@ -4,6 +4,7 @@ import { canOpenWebSocket, openWebSocket } from '../event-transports.ts';
 import { invalidArgument, SkeinHttpError } from '../http-error.ts';
 import { queryOf, randomId } from '../request-parts.ts';
 import { withIdInQuery } from '../request-target.ts';
+import { terminatorOf } from '../socket-terminator.ts';
 import { awaitCredential, backoffMs } from '../waiting.ts';
 import { RESUMING } from './protocol.ts';
 import type {
@@ -15,7 +16,8 @@ import type {
 
 const NORMAL_CLOSURE = 1_000;
 const CONGESTED_BYTES = 256 * 1024;
-const HANDSHAKE_MS = 5_000;
+/** A socket that is closed has this long for its handshakes. */
+const CLOSING_MS = 5_000;
 const CREDENTIAL_MS = 20_000;
 
 /** The server that creates tokens may be restarting, so a connection that was open asks it again for this long. */
@@ -71,6 +73,7 @@ export class WebSocketTransport implements ConnectionTransport {
     const path = `/v1/actors/${encodeURIComponent(kind)}/events?${queryOf({ key, ...query })}`;
     const waiting = new AbortController();
     let socket: WebSocket | undefined;
+    let terminate = (): void => undefined;
     let isClosed = false;
     const fail = (error: Error): void => {
       if (!isClosed) onClose(error);
@@ -81,6 +84,7 @@ export class WebSocketTransport implements ConnectionTransport {
       if (isClosed) return;
       last.hasCredential = true;
       socket = openWebSocket(connection.baseOf(url), withIdInQuery(path), token.trim());
+      terminate = terminatorOf(socket, query.connection);
       socket.addEventListener('message', ({ data }) => isClosed || onMessage(data));
       const lose = (): void => fail(new Error(`the WebSocket to ${url} was closed or refused`));
       socket.addEventListener('close', lose);
@@ -97,17 +101,22 @@ export class WebSocketTransport implements ConnectionTransport {
       close: (isResuming) => {
         isClosed = true;
         waiting.abort();
-        if (socket) this.#close(socket, isResuming ? RESUMING : NORMAL_CLOSURE);
+        if (socket) this.#close(socket, isResuming ? RESUMING : NORMAL_CLOSURE, terminate);
       },
     };
   }
 
-  /** A socket that is closed during its handshake sends no status, so the actor would wait for its client to return. */
-  #close(socket: WebSocket, status: number): void {
-    if (socket.readyState !== socket.CONNECTING || status === RESUMING) return socket.close(status);
-    const cancel = this.after(HANDSHAKE_MS, () => socket.close());
-    socket.addEventListener('open', () => socket.close(status));
+  #close(socket: WebSocket, status: number, terminate: () => void): void {
+    if (socket.readyState === socket.CLOSED) return;
+    const cancel = this.after(CLOSING_MS, () => {
+      socket.close();
+      terminate();
+    });
     socket.addEventListener('close', cancel);
+    // A socket that is closed during its handshake sends no status, so the actor would wait for its client to return.
+    if (socket.readyState === socket.CONNECTING && status !== RESUMING)
+      socket.addEventListener('open', () => socket.close(status));
+    else socket.close(status);
   }
 
   /** If this fails, the next socket asks again. */

@@ -11,7 +11,7 @@ import { SkeinClient } from '../../../entry/client.ts';
 import { realPorts } from '../../../host/index.ts';
 import { startActorGateway } from '../../support/actor-gateway.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
-import { FULL } from '../../support/tiers.ts';
+import { FULL, NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const gateway = await startActorGateway();
@@ -374,6 +374,42 @@ it('continues from an earlier event on the same connection', async () => {
   expect([said, await connection.call.log()]).toEqual([['Bo: b', 'Ada: c'], ['+Ada']]);
   expect(await codeOf(Array.fromAsync(connection.events({ after: 99 })))).toBe('EVENTS_EXPIRED');
   expect(await connection.call.say('d')).toBe(4);
+});
+
+it('lets a reader leave a quiet stream while it waits for the next event', async () => {
+  const { connection } = await enter('left', 'Ada', { isReading: false });
+  const local = gateway.node.actors.actor('live', 'left');
+  const streams = [connection.events(), room('left').events(), local.events()];
+  await streams[0].next();
+  for (const stream of streams) {
+    const pending = stream.next();
+    await room('left').call.log();
+    await stream.return();
+    expect(await pending).toEqual({ done: true, value: undefined });
+  }
+  await connection.call.say('hi');
+  expect((await connection.events().next()).value.payload).toBe('Ada: hi');
+});
+
+it('releases the socket of a closed connection although its node is silent', FULL, async () => {
+  const proxy = await startProxy();
+  const { connection } = await enter('frozen', 'Ada', { at: proxy.url });
+  const [client, upstream] = proxy.sockets;
+  client.unpipe(upstream).resume();
+  proxy.isDeaf = true;
+  const closed = new Promise((resolve) => client.on('close', resolve));
+  await connection.close();
+  await closed;
+  expect(upstream.destroyed).toBe(false);
+});
+
+it('processes 10,000 calls that are made at once, in order', {
+  ...NIGHTLY,
+  timeout: 900_000,
+}, async () => {
+  const { connection } = await enter('flood', 'Ada', { isReading: false });
+  const counts = Array.from({ length: 10_000 }, (_, at) => at + 1);
+  expect(await Promise.all(counts.map(() => connection.call.say('')))).toEqual(counts);
 });
 
 it('needs neither a write nor an active actor for idle connections and transient events', async () => {

@@ -62,6 +62,7 @@ const DIRECT_IMPORTS = new Set([
   'api/client/default-fetch.ts > host/proxy-agent.ts',
   'api/client/default-fetch.ts > host/proxy-route.ts',
   'api/client/event-transports.ts > host/proxy-route.ts',
+  'api/client/waiting.ts > host/returnable.ts',
   'api/app/runs.ts > contracts/runs/caller-id.ts',
   'api/app/runs.ts > contracts/tracing/active-trace.ts',
   'api/app/tools/serve-tools.ts > contracts/tracing/active-trace.ts',
