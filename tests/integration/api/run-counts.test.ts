@@ -53,8 +53,9 @@ async function requestsDuring(action) {
   await action();
   const paths = spies.flatMap((spy) => spy.mock.calls.map(([path]) => path));
   for (const spy of spies) spy.mockRestore();
-  // The gateway refreshes its records of tenants and of owners on a timer.
-  return paths.filter((path) => path !== '/v1/tenant-access' && path !== '/v1/run-owners');
+  // The gateway refreshes its records of tenants and of owners, and reports the use of keys, on a timer.
+  const periodic = ['/v1/tenant-access', '/v1/run-owners', '/v1/credential-reports'];
+  return paths.filter((path) => !periodic.includes(path));
 }
 
 it('takes one request to authorise, start and report on a run, and one for its result', async () => {

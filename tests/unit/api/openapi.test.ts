@@ -26,7 +26,7 @@ it('describes exactly the routes that the server has, except HEAD and the files 
     { publicRoutes: new LoginRoutes({ context, ports: realPorts }).routes },
     ...extensions.flatMap((extension) => extension.mount?.(context) ?? []),
   ];
-  const router = createRouter({ context, ports: realPorts, extensions, mounted });
+  const router = createRouter({ context, ports: realPorts, tenants: {}, extensions, mounted });
   const sockets = socketRoutesOf({ ports: realPorts }, mounted);
   const served = [...router.routes, ...sockets.map(({ path }) => ({ method: 'GET', path }))]
     .filter(({ method, path }) => method !== 'HEAD' && !CONSOLE_PATHS.includes(path))
