@@ -89,10 +89,11 @@ export async function adoptState(
 /** Returns the record for the output of an adoption. */
 export function adoptedRecord(
   actor: string,
-  output: Result<TurnOutput>,
+  inspected: Result<TurnOutput>,
   version: string,
   codeId: string,
 ): Result<StoredActorState> {
+  const output = withValidValues(actor, inspected);
   if (!output.ok) {
     if (output.error.code !== 'SKILL_OUTPUT_INVALID') return output;
     const { pointer, found, expected } = output.error.details as Mismatch;
@@ -107,6 +108,12 @@ export function adoptedRecord(
     $fields: { code: codeId, known: fields },
     ...(summary && { $summary: summary }),
   });
+}
+
+/** Code that meets an invalid value stops with an empty state, which must never be stored. */
+function withValidValues(skill: string, output: Result<TurnOutput>): Result<TurnOutput> {
+  const mismatch = output.ok && output.value.stopped?.output;
+  return mismatch ? failure('SKILL_OUTPUT_INVALID', { skill, ...mismatch }) : output;
 }
 
 /** Whether the record of an actor could not hold this data. */
@@ -138,5 +145,6 @@ async function inspect(
   const options = { trace: undefined, timeoutMs: askMsOf(skill) };
   const executed = await callPool(call, contract.value, deps, options);
   const result = executed.ok ? executed.value.execution.result : executed;
-  return result.ok ? readTurnOutput(manifest.name, result.value) : result;
+  if (!result.ok) return result;
+  return withValidValues(manifest.name, readTurnOutput(manifest.name, result.value));
 }

@@ -1,6 +1,7 @@
 /** Finds and repairs stuck actors over HTTP, for `skein/client` and `skein/app`. */
 import type { FailingWorkId, RepairResult } from '../../contracts/index.ts';
 import type { FailingWorkView } from '../http/actor-repairs.ts';
+import { packedState } from './actor-values.ts';
 import { invalidArgument, refuseUnknown } from './http-error.ts';
 import { queryOf } from './request-parts.ts';
 
@@ -46,6 +47,6 @@ export function actorRepairs(
     discard: change('discard'),
     pause: (kind, key) => post('pause', kind, { key }),
     resume: (kind, key) => post('resume', kind, { key }),
-    replaceState: (kind, key, state) => post('state', kind, { key, state }),
+    replaceState: (kind, key, state) => post('state', kind, { key, state: packedState(state) }),
   };
 }

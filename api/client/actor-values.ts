@@ -1,5 +1,6 @@
 /** Converts the values that a client exchanges with actors. */
 import {
+  isPacked,
   packValue,
   UnsupportedValueError,
   unpackValue,
@@ -14,6 +15,10 @@ export function actorRequestBody(fields: Readonly<Record<string, unknown>>): str
   // An instance of any other class would arrive as a plain object, although the parameter has its type.
   return requestBody({ ...fields, payload, identity }, { isExact: true });
 }
+
+/** Returns the JSON form of a state, which may have that form already, as an inspection returns it. Throws ARGUMENT_INVALID. */
+export const packedState = (state: unknown): unknown =>
+  isPacked(state) ? state : packed('state', state);
 
 function packed(name: string, value: unknown): unknown {
   try {

@@ -205,7 +205,8 @@ export class ActorVersions {
       if (route.kind === 'wait') return failed ?? noVersionFor(turn, state);
       const prepared = await this.#prepare(route, preferred, turn, state);
       const { version } = route;
-      const hasRun = version === preferred && first && !(first.ok && first.value.stopped);
+      const stopped = first?.ok ? first.value.stopped : undefined;
+      const hasRun = version === preferred && first && (!stopped || stopped.output);
       if (prepared.ok && hasRun) return undefined;
       if (prepared.ok)
         return this.#execute({ ...turn, deployed: await version.load() }, prepared.value, ctx);
@@ -291,9 +292,14 @@ function mayBeUnfit(
   { data, version, stateVersion = 1 }: Readonly<StoredActorState>,
   preferred: ActorSource['preferred'],
 ): boolean {
+  const mayHaveMigrated = (): boolean =>
+    data !== null &&
+    preferred.ok &&
+    version !== preferred.value.packages.get(skill)?.manifest.version;
   if (ended.ok) {
     const { stopped, state, stateVersion: written = 1 } = ended.value;
     if (!stopped) return written > stateVersion && data !== null && isTooLarge(state);
+    if (stopped.output) return mayHaveMigrated();
     return Boolean(
       stopped.hasNoHandler ?? stopped.isStateTooNew ?? (senderVersion && stopped.input),
     );
@@ -301,8 +307,7 @@ function mayBeUnfit(
   const { code } = ended.error;
   if (!preferred.ok) return code === 'SKILL_NOT_FOUND';
   if (code === 'MESSAGE_UNHANDLED') return true;
-  const isOtherVersion = version !== preferred.value.packages.get(skill)?.manifest.version;
-  return data !== null && isOtherVersion && !mayPass(ended.error);
+  return mayHaveMigrated() && !mayPass(ended.error);
 }
 
 const originOf = ({ stateVersion, version, $fields }: Readonly<StoredActorState>): StateOrigin => ({

@@ -14,6 +14,7 @@ import {
   type SkillPackage,
   success,
   type TenantId,
+  unpackValue,
   valueIn,
 } from '../../contracts/index.ts';
 import type { StoredActorCode } from './actor-source.ts';
@@ -78,19 +79,27 @@ export class StateConversions {
 }
 
 const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
+  typeof value === 'object' &&
+  value !== null &&
+  [Object.prototype, null].includes(Object.getPrototypeOf(value));
 
 /** A field that has only got its default on the way is no difference. */
-export function isRestored(
+export const isRestored = (
   before: unknown,
   after: unknown,
   defaults: ReadonlySet<string>,
-  path = '',
+): boolean => differsOnlyBy(unpackValue(before), unpackValue(after), defaults, '');
+
+function differsOnlyBy(
+  before: unknown,
+  after: unknown,
+  defaults: ReadonlySet<string>,
+  path: string,
 ): boolean {
   if (!isRecord(before) || !isRecord(after)) return isDeepStrictEqual(before, after);
   return Object.keys({ ...before, ...after }).every((name) =>
     Object.hasOwn(before, name)
-      ? isRestored(before[name], after[name], defaults, `${path}${name}.`)
+      ? differsOnlyBy(before[name], after[name], defaults, `${path}${name}.`)
       : defaults.has(path + name),
   );
 }

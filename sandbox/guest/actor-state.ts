@@ -110,6 +110,7 @@ const inspect = async (actor, isOneFile, input) => {
   if (cause.kind === 'describe') return { ...nothing, reply: await shapeOf(actor, isOneFile, key) };
   const { pack } = isOneFile ? RICH_VALUES : JSON_VALUES;
   let state = input.state;
+  if (cause.kind === 'adopt' && !isOneFile && isPacked(state)) throw new InvalidValue('/state', 'a value such as a Date', 'JSON, because the actor has a manifest');
   /* This output has not stopped, so the schema of the state applies to it. */
   if (cause.kind === 'adopt') return {
     reply: null, state: pack(state, '/state'), reminders: [], passivate: false, erase: false, stateVersion: stateVersionOf(actor),

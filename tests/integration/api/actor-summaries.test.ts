@@ -83,6 +83,19 @@ it('follows a change, a repair and an erasure', async () => {
   expect(await urgent()).toEqual([]);
 });
 
+it('keeps the state if a repair has a bad value or a bad label, and takes a Date in either form', async () => {
+  const replace = (state) => skein.actorRepairs.replaceState('ticket', 'r1', state);
+  const stored = async () => (await skein.inspectActor('ticket', 'r1')).state;
+  await replace({ status: 'closed', due: new Date(5) });
+  const form = await stored();
+  expect(form.value.due).toEqual({ $skein: 'Date', value: new Date(5).toJSON() });
+  await replace(form);
+  const typo = { ...form, value: { due: { $skein: 'Date', value: '2027-13-45' } } };
+  for (const state of [typo, { status: ['open'] }])
+    await expect(replace(state)).rejects.toMatchObject({ code: 'VIRTUAL_STATE_INVALID' });
+  expect(await stored()).toEqual(form);
+});
+
 it('misses no actor when one partition stops its search before another', () => {
   const partition = (parity) =>
     Array.from({ length: 900 }, (_, at) => ({
