@@ -44,7 +44,7 @@ export interface RunStarted {
   readonly nonce?: string;
   /** The `nonce` of the run that started this one with `ctx.runs.start`. */
   readonly senderNonce?: string;
-  /** The time of the actor's turn that asked for this run. Its waits for events look back to then. */
+  /** When a parent or an actor's turn asked for this run. Its waits for events look back to then. */
   readonly requestedAtMs?: number;
   /** Set if a run with this ID has been erased. Idempotency keys and random numbers then also depend on it. */
   readonly seed?: RunId;

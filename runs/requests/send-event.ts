@@ -1,6 +1,8 @@
 /** Takes a call of `ctx.runs.publish` through the policy to the events of its tenant. */
+import { hash } from 'node:crypto';
 import {
   type CallerContext,
+  causedBy,
   eventChainLength,
   failure,
   type Json,
@@ -20,6 +22,7 @@ export interface EventSending extends Omit<Sending, 'deliver' | 'system'> {
 }
 
 const ID_LENGTH = 32;
+const SPAN_ID_LENGTH = 16;
 
 /**
  * Publishes an event. Its default ID follows from the request, so a repeat is dropped. Fails with WORKFLOW_LIMIT_EXCEEDED,
@@ -49,6 +52,11 @@ export async function sendEvent(
   );
   if (!allowed.ok) return allowed;
   const id = options?.id ?? `evt-${idempotencyKeyOf(sending).slice(0, ID_LENGTH)}`;
+  // With tracing off, the sender has no context that could carry the length of the chain.
+  const standIn = {
+    correlationId: sender.correlationId,
+    spanId: hash('sha256', sender.task).slice(0, SPAN_ID_LENGTH),
+  };
   const published = await publish(sender.tenant, {
     name,
     id,
@@ -56,7 +64,7 @@ export async function sendEvent(
     ...(payload !== undefined && { payload }),
     ...(context && { context }),
     ...(requestedAtMs !== undefined && { requestedAtMs }),
-    ...(callerTrace && { callerTrace: withChainedEvent(callerTrace) }),
+    callerTrace: withChainedEvent(callerTrace ?? causedBy(standIn, undefined)),
   });
   return published.ok ? success({ id }) : published;
 }

@@ -23,6 +23,7 @@ import type { RunRecord } from '../history/run-record.ts';
 import { refuseMisspeltEvent } from '../triggers/misspelt-events.ts';
 import { MATCH_TEXT_MAX } from '../triggers/waits/filters.ts';
 import type { WaitOwner, WaitRequest } from '../triggers/waits/messages.ts';
+import { FORK_LABEL } from './definition.ts';
 import type { Command } from './guest-output.ts';
 
 /** A valid command. */
@@ -105,6 +106,9 @@ export function readEventWait({ input, options }: Command, tenant: string): Resu
   );
 }
 
+const startMsOf = ({ startedAtMs, started }: RunRecord): number =>
+  Math.min(startedAtMs, started.requestedAtMs ?? Infinity);
+
 /** A wait sees the events after the last one that its filter has received, or else those since the run's start. */
 export function waitRequestOf(
   wait: EventWait,
@@ -115,15 +119,19 @@ export function waitRequestOf(
   const { name, match, untilMs, seen = [] } = wait;
   const inherited = record.workflow?.eventCursors;
   const key = filterKeyOf(wait);
-  const [, cursor = inherited?.floor] = inherited?.filters.find(([each]) => each === key) ?? [];
-  const origin = eventIn(record.started.labels);
+  // Until cursors have been left out, the floor is only the start of an earlier run, which its event may precede.
+  const isComplete = (inherited?.filters.length ?? 0) < EVENT_CURSORS_MAX;
+  const floor = isComplete ? undefined : inherited?.floor;
+  const [, cursor = floor] = inherited?.filters.find(([each]) => each === key) ?? [];
+  const { labels } = record.started;
+  const origin = FORK_LABEL in labels ? undefined : eventIn(labels);
   return {
     ...waitOwnerOf(record),
     step,
     name,
     match,
     nowMs,
-    sinceMs: Math.min(record.startedAtMs, record.started.requestedAtMs ?? Infinity),
+    sinceMs: inherited ? (inherited.floor + 1) / 1_000 : startMsOf(record),
     origin: origin && { name: origin.name, id: origin.id },
     after: wait.after ?? cursor,
     seen: [...seen, ...(inherited?.filters.slice(-SEEN_EVENTS_MAX).map(([, at]) => at) ?? [])],
@@ -141,7 +149,7 @@ export function cursorsAfter(
   const merged = new Map([...(inherited?.filters ?? []), ...received.filters]);
   const filters = [...merged].sort(([, a], [, b]) => a - b);
   const [, omitted = 0] = filters.at(-EVENT_CURSORS_MAX - 1) ?? [];
-  const start = inherited?.floor ?? Math.floor(record.startedAtMs) * 1_000 - 1;
+  const start = inherited?.floor ?? Math.floor(startMsOf(record)) * 1_000 - 1;
   return {
     floor: Math.max(start, received.floor, omitted),
     filters: filters.slice(-EVENT_CURSORS_MAX),

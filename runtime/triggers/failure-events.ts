@@ -11,6 +11,7 @@ import {
   FAILED_TENANT_LABEL,
   FAILURE_EVENTS,
   HANDLES_FAILURE_LABEL,
+  LIMITS,
   markedAsHandler,
   type Result,
   type RunFailedEvent,
@@ -25,11 +26,13 @@ import {
   type RunFilter,
   type RunRecord,
   type RunSummary,
+  type WaitAnswer,
+  type WaitRequest,
 } from '../../runs/index.ts';
 import type { DeployedCode } from '../../skills/index.ts';
 import { failureEventsIn } from '../deployments/failure-subscriptions.ts';
 import { TenantActor, type TenantActorOf } from '../services/tenant-actor.ts';
-import { failureSweep, type SweepParts, type SweptPage } from './failure-sweep.ts';
+import { failureSweep, SWEEP_LAG_MS, type SweepParts, type SweptPage } from './failure-sweep.ts';
 import type { TenantEvents, TenantEventsParts } from './tenant-events.ts';
 
 export interface FailureEventsParts extends TenantEventsParts, Pick<SweepParts, 'isSubscribed'> {
@@ -85,9 +88,24 @@ export class FailureEvents {
     if (failureEventsIn(code).length > 0) await this.actor.ask(tenant, 'subscribe', null);
   }
 
-  /** Prepares for a run that waits for a failure event, and has started at `sinceMs`. Rejects if that is not durable. */
-  async listen(tenant: string, sinceMs: number): Promise<void> {
+  /** Serves a run's wait for a failure event. Rejects if that is not durable. */
+  async wait(tenant: TenantId, request: WaitRequest): Promise<WaitAnswer> {
+    const { name, sinceMs, nowMs } = request;
     await this.actor.ask(tenant, 'subscribe', { sinceMs });
+    const wasAwaited = await this.#events.isAwaited(tenant, name);
+    const answer = await this.#events.actor.ask(tenant, 'wait', request);
+    // The failures that nothing has awaited have no event yet, and the sweep would take minutes to get to them.
+    if (!wasAwaited && answer.isRegistered)
+      this.#catchUp(tenant, {
+        endedSinceMs: Math.floor(Math.max(sinceMs, nowMs - LIMITS.recentEventMs)),
+        endedUntilMs: Math.floor(nowMs + SWEEP_LAG_MS),
+      }).catch((thrown) => this.#parts.onDelayed(errorOf(thrown).message));
+    return answer;
+  }
+
+  async #catchUp(tenant: TenantId, page: SweptPage): Promise<void> {
+    const after = await this.#sweep(tenant, page);
+    if (after) await this.#catchUp(tenant, { ...page, after });
   }
 
   /** A run that waits for a failure event has put the sweep in use, so other clusters are spared the question. */

@@ -46,10 +46,11 @@ export function runEventsOf(
     wait: async (tenant, request) =>
       refuseEarly('ctx.waitForEvent') ??
       refusal(tenant) ??
-      resultOf(async () => {
-        if (isFailureEvent(request.name)) await failures.listen(tenant, request.sinceMs);
-        return events.actor.ask(tenant, 'wait', request);
-      }),
+      resultOf(() =>
+        isFailureEvent(request.name)
+          ? failures.wait(tenant, request)
+          : events.actor.ask(tenant, 'wait', request),
+      ),
     release: (tenant, release) =>
       resultOf(async () => {
         // A message would create the actor of a tenant again that is being deleted.

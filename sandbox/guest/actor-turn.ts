@@ -117,11 +117,11 @@ const withRichCalls = ({ ask, tell }) => Object.freeze({
   tell: async (...call) => tell(...call.map((each, at) => (at === 3 ? pack(each, '/actor/tell') : each))),
 });
 
-/* A run gets its values in the form that workflows use. */
+/* A run gets its values in the form that workflows use. Released actors may pass that form themselves, but not to publish. */
 const runRequestOf = (request, { formOf }) => {
   const pointer = '/runs/' + request.action;
   const withForms = (part) => Object.fromEntries(Object.entries(part).map(([name, field]) => {
-    if (name === 'input' || name === 'value' || name === 'payload') return [name, formOf(field, pointer + '/' + name)];
+    if (name === 'input' || name === 'value' || name === 'payload') return [name, formOf(field, pointer + '/' + name, name === 'payload' && field !== undefined)];
     return [name, (name === 'options' || name === 'signal') && isObject(field) && isPlain(field) ? withForms(field) : field];
   }));
   return copyOf(withForms(request), pointer);

@@ -97,6 +97,6 @@ const pack = (value, pointer) => (isRich(value) || isPacked(value) ? tagged('Val
 const unpack = (json) => (isPacked(json) ? valueOfForm(json.value) : json);
 
 /* The actor of a package with a manifest takes only JSON, because its schemas describe JSON. */
-const RICH_VALUES = { pack, unpack, formOf: (value, pointer) => (isRich(value) ? formOf(value, pointer) : value) };
+const RICH_VALUES = { pack, unpack, formOf: (value, pointer, isExact) => (isExact || isRich(value) ? formOf(value, pointer) : value) };
 const JSON_VALUES = { pack: (value) => value, unpack: (json) => json, formOf: (value) => value };
 `;

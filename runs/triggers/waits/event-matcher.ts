@@ -167,7 +167,8 @@ export class EventMatcher {
     for (const event of this.#events.recent()) {
       const hasLabel = label !== undefined && event.labels.includes(label);
       const isSelected = hasLabel && Math.floor(event.position / 1_000) <= untilMs;
-      if (isSelected || event.runs.some((run) => erased.has(run))) this.#expire(event);
+      if (isSelected || event.runs.some((run) => erased.has(run)))
+        this.#expire(this.#events.hide(event));
     }
     const waits = runs.flatMap((run) => this.#waits.ofRun(run, undefined, PAGE)).slice(0, 4 * PAGE);
     this.#delete(waits);

@@ -163,6 +163,13 @@ export class KeptEvents {
     this.#storeOrDelete({ ...event, isRecent: false });
   }
 
+  /** Removes an event from the index, so that only the waits for which it is held can still get it. */
+  hide(event: KeptEvent): KeptEvent {
+    for (const group of event.groups)
+      this.#storage.delete(`kept/group/${group}/${positionKey(event.position)}`);
+    return { ...event, groups: [] };
+  }
+
   #recent(limit: number): readonly number[] {
     return this.#storage
       .range({ prefix: 'kept/recent/', limit })
@@ -181,9 +188,7 @@ export class KeptEvents {
 
   #storeOrDelete(event: KeptEvent): KeptEvent | undefined {
     if (event.isRecent || event.holds > 0) return void this.update(event);
-    const { position, groups } = event;
-    for (const group of groups)
-      this.#storage.delete(`kept/group/${group}/${positionKey(position)}`);
+    const { position } = this.hide(event);
     if (this.positionOf(event) === position) this.#storage.delete(idKey(event));
     this.#storage.delete(`kept/payload/${position}`);
     this.#storage.delete(`kept/head/${position}`);

@@ -2,6 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { encodeValue } from '../../../contracts/index.ts';
 import { type App, connect } from '../../../entry/app.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { NatsNodes } from '../../support/nats-nodes.ts';
@@ -83,6 +84,34 @@ it("the runs that an actor starts get an event that has overtaken the actor's ou
     return runs.length === 8 && runs;
   });
   expect(await Promise.all(runs.map(({ id }) => app.run(id).result()))).toEqual(Array(8).fill(8));
+});
+
+it('children get an event that their parent has published while they were being created', async () => {
+  expect(await (await app.start('replies', 6)).result()).toEqual(Array(6).fill(6));
+});
+
+it('a continuation looks back as far as the run that an event has started', async () => {
+  const parts = [1, 0].map((at) => ['part', { at }]);
+  await app.actor('relay', 'one').call.publish([...parts, ['whole', {}]]);
+  const first = await until('it has started', async () =>
+    (await app.runs.list({ workflow: 'collects' })).runs.at(-1),
+  );
+  expect(await app.run(first.id).result()).toEqual([{ at: 0 }, { at: 1 }]);
+});
+
+it('a fork does not look back to the event that has started the original', FULL, async () => {
+  const [{ id }] = (await app.publish('asked')).runs;
+  await app.publish('answer', 'old');
+  await app.run(id).result();
+  const { stdout } = await cli('fork', id, '--from', 'waitForEvent-1', '--json');
+  expect(JSON.parse(stdout)).toMatchObject({ ok: true, value: null });
+});
+
+it("an actor's event keeps JSON that looks like the form of a Date", async () => {
+  const run = await waiting('literal');
+  const payload = { at: encodeValue(new Date(5)) };
+  await app.actor('relay', 'one').call.publish([['literal', payload]]);
+  expect(await run.result()).toEqual(payload);
 });
 
 it('a turn that fails publishes nothing', async () => {

@@ -1,7 +1,8 @@
 /** What a tenant's events actor does for the runs that wait for events, on virtual time. */
 import { describe, expect, it } from 'vitest';
-import { encodeValue, failure, LIMITS } from '../../../contracts/index.ts';
+import { encodeValue, failure, LIMITS, success } from '../../../contracts/index.ts';
 import { outlineOf } from '../../../runs/index.ts';
+import { sendEvent } from '../../../runs/requests/send-event.ts';
 import { deliverWaitNotice } from '../../../runs/requests/wait-notices.ts';
 import { EventMatcher, emptyMatcher } from '../../../runs/triggers/waits/event-matcher.ts';
 import { SimulatedTriggers } from '../../support/simulated-triggers.ts';
@@ -135,6 +136,17 @@ describe('a wait', () => {
 });
 
 describe('the events actor', () => {
+  it('publishes at once the failures that a new wait looks back to', async () => {
+    const { world, nowMs, wait, notified } = tenant();
+    world.subscribers = [];
+    const sinceMs = nowMs();
+    world.fail('run-1');
+    await world.time.advance(1_000);
+    await wait('a', { runId: 'run-1' }, { name: 'skein/run.failed', sinceMs });
+    await world.time.advance(1_000);
+    expect(notified()).toEqual(['a']);
+  });
+
   it('wakes more runs than one turn takes', async () => {
     const { world, wait, publish, notified } = tenant();
     const runs = Array.from({ length: 260 }, (_, at) => `run ${at}`);
@@ -266,6 +278,15 @@ describe('the matcher', () => {
     expect(new Set(ids.map((id) => wait(id, {}).value.event.id))).toEqual(new Set(['first']));
   });
 
+  it('gives an erased event only to the wait that it was held for', () => {
+    const { matcher, wait } = counted();
+    wait(1);
+    matcher().offer({ name: 'reply', id: 1, runs: [], labels: ['customer=ada'] }, { id: 1 });
+    matcher().erase({ runs: [], label: 'customer=ada' });
+    expect(wait(2, { id: 1 }).value.event).toBeUndefined();
+    expect(wait(1).value.event.id).toBe(1);
+  });
+
   it('leaves no row behind once the waits have ended and the events have expired', () => {
     const { world, matcher, wait, offer } = counted();
     wait(1);
@@ -280,6 +301,25 @@ describe('the matcher', () => {
     expect([[...world.rows.keys()], matcher().upkeepAtMs]).toEqual([[], undefined]);
     expect(world.state).toEqual({ ...emptyMatcher(), last: world.state.last });
   });
+});
+
+it('counts the chain of events also while tracing is off', async () => {
+  let callerTrace: unknown;
+  const send = () =>
+    sendEvent(
+      { action: 'publish', name: 'again' },
+      {
+        callerTrace,
+        calls: { authorize: async () => success(null) },
+        sender: { task: 'run#1', correlationId: 'c'.repeat(32), skill: 'loops' },
+        publish: async (_, event) => {
+          ({ callerTrace } = event);
+          return success(null);
+        },
+      },
+    );
+  for (let count = 0; count < LIMITS.eventChain; count++) expect((await send()).ok).toBe(true);
+  expect((await send()).error.code).toBe('WORKFLOW_LIMIT_EXCEEDED');
 });
 
 it('the outline of a large payload is small, and has its outer fields', () => {

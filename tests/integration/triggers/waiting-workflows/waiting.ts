@@ -22,6 +22,29 @@ export const loops = workflow('loops', (ctx, count) => ctx.runs.publish('again',
   on: ['again'],
 });
 
+export const replies = workflow('replies', async (ctx, count) => {
+  const children = Array.from({ length: count }, () => ctx.child(waits, ['sibling', {}]));
+  await ctx.runs.publish('sibling', count);
+  return Promise.all(children);
+});
+
+export const collects = workflow(
+  'collects',
+  async (ctx, { at = 0, got = [] }) => {
+    got.push(await ctx.waitForEvent('part', { match: { at }, timeout: '30s' }));
+    return at === 0 ? ctx.continueAsNew({ at: 1, got }) : got;
+  },
+  { on: ['whole'] },
+);
+
+export const answered = workflow(
+  'answered',
+  (ctx) => ctx.waitForEvent('answer', { timeout: '1s' }),
+  {
+    on: ['asked'],
+  },
+);
+
 export const relay = defineDurableActor({
   kind: 'relay',
   methods: {
