@@ -22,8 +22,10 @@ export class Draws {
       'call',
       ...this.some(['sleep', 'signal', 'child', 'parallel'] as const),
       ...this.some(this.some(['mail', 'patch', 'abort', 'timeout'] as const)),
-      ...this.some(['credit', 'spawn', 'listen'] as const),
+      ...this.some(['credit', 'spawn'] as const),
     ];
+    // The model of deployments shares this class, and one more draw would change the scenarios of its planted bugs.
+    if (seededRandom(`lifecycle/listen/${seed}`).next() < 0.6) this.#steps.push('listen');
   }
 
   useTills(): void {
