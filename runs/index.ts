@@ -63,7 +63,7 @@ export type { ExecuteRequest, PrepareParts } from './engine/start/prepare-run.ts
 export { checkTarget, prepare } from './engine/start/prepare-run.ts';
 export { withQuotaWaits } from './engine/start/quota-waits.ts';
 export { CodeTargetSchema, readRequest } from './engine/start/run-request.ts';
-export { isConcurrencyRefusal } from './engine/start/tenant-quotas.ts';
+export { isConcurrencyRefusal, rateDelayMs } from './engine/start/tenant-quotas.ts';
 export { refuseUnlisted, refuseUnlistedSkills } from './engine/start/unlisted-skills.ts';
 export { eraseRuns, type RunTarget } from './erasure/erase-runs.ts';
 export { type ErasedRun, RunEraser } from './erasure/run-eraser.ts';

@@ -286,6 +286,7 @@ export const METRICS = {
   skein_actor_subscriptions: gauge(
     "Open subscriptions to actors' events on the node's HTTP gateway. One node reports for a group.",
   ),
+  skein_actor_connections: gauge('The number of `skein_actor_subscriptions` that are connections.'),
   skein_actor_subscriptions_dropped_total: total(
     'Subscribers that were disconnected for reading too slowly, or refused at the limit.',
     'reason',

@@ -29,7 +29,10 @@ export function refuseEnded(
   return isOpen ? undefined : connectionEnded(actor, reason);
 }
 
-/** Moves a connection that its client resumes to its new socket, without a turn. Returns undefined for a new connection. */
+/**
+ * Moves a connection to its new socket, without a turn, if an opening that was ahead in the mailbox has accepted it. The
+ * partition does that for all other connections. Returns undefined for a new connection.
+ */
 export function resume(
   actor: string,
   opening: Opening,

@@ -83,6 +83,24 @@ export class GatewayTenants {
     return refreshed.ok ? this.#refusal(caller) : refreshed;
   }
 
+  /**
+   * Returns a check for a stream that opens now. It fails with TENANT_NOT_FOUND once the stream's tenant has been deleted,
+   * because a new tenant can have the same name.
+   */
+  watchDeletion(tenant: TenantId): () => Promise<Failure | undefined> {
+    const opened = this.records.of(tenant);
+    // A tenant that a file or a key names may have no record yet, or only that of a deleted one.
+    const bornAtMs = opened && opened.state !== 'deleted' ? opened.createdAtMs : Infinity;
+    return async () => {
+      await this.records.refreshIfOld(tenant);
+      const { state, createdAtMs = 0 } = this.records.of(tenant) ?? {};
+      const isDeleted = state === 'deleted' && opened?.state !== 'deleted';
+      return isDeleted || createdAtMs > bornAtMs
+        ? failure('TENANT_NOT_FOUND', { tenant })
+        : undefined;
+    };
+  }
+
   /** Returns the tenants that exist without a record, because a file or a key names them. */
   configured(): readonly string[] {
     const keys = this.#parts.keys.list?.();

@@ -71,7 +71,7 @@ import { EventStreams } from './run-events-sse.ts';
 import { READ_RUN_STREAM } from './run-streams.ts';
 import type { ServeSocketRequest } from './socket-request.ts';
 import { socketRouter } from './socket-router.ts';
-import type { SubscriptionTarget } from './subscription-delivery.ts';
+import type { Reauthenticate, SubscriptionTarget } from './subscription-delivery.ts';
 import { serveEventStream } from './subscription-sse.ts';
 import type { Subscribe } from './subscription-websocket.ts';
 import type { Subscriptions } from './subscriptions.ts';
@@ -173,13 +173,15 @@ export function createRouter(options: RouterOptions): Router {
     return caller.ok ? tenants.actingAs(caller.value, request.headers) : caller;
   }
 
-  /** A token needs no second check, because its subscription ends when it expires. */
-  const reauthenticator =
-    (request: IncomingMessage, { scope }: Caller) =>
-    () => {
+  /** A token itself needs no second check, because its subscription ends when it expires. */
+  function reauthenticator(request: IncomingMessage, { scope, tenant }: Caller): Reauthenticate {
+    const refuseDeleted = tenants.watchDeletion(tenant);
+    return async () => {
+      const deleted = await refuseDeleted();
       const caller = scope ? undefined : authenticate(request.headers, auth);
-      return caller?.ok === false ? caller : undefined;
+      return caller?.ok === false ? caller : deleted;
     };
+  }
 
   function requestOf(
     { id }: Operation,

@@ -22,6 +22,7 @@ export class SubscriptionCounts {
   readonly #limit: number;
   readonly #byTenant = new Map<string, number>();
   #open = 0;
+  #connections = 0;
   #slow = 0;
   #refused = 0;
   #next: { readonly delayMs: number; readonly timer: ReturnType<Timers['after']> } | undefined;
@@ -44,16 +45,19 @@ export class SubscriptionCounts {
   }
 
   /** Fails with OVERLOADED. */
-  enter(tenant: string): Failure | undefined {
+  enter(tenant: string, isConnection: boolean): Failure | undefined {
     this.#reportIn(REPORT_DELAY_MS);
     const full = this.#refusal(tenant);
     if (full) this.#refused++;
-    else this.#add(tenant, 1);
+    else this.#add(tenant, 1, isConnection);
     return full;
   }
 
-  leave(tenant: string, wasSlow: boolean): void {
-    this.#add(tenant, -1);
+  leave(
+    tenant: string,
+    { isConnection, wasSlow }: { readonly isConnection: boolean; readonly wasSlow: boolean },
+  ): void {
+    this.#add(tenant, -1, isConnection);
     if (wasSlow) this.#slow++;
     this.#reportIn(REPORT_DELAY_MS);
   }
@@ -71,11 +75,12 @@ export class SubscriptionCounts {
     return failure('OVERLOADED', { reason: `the gateway has ${this.#limit} open subscriptions` });
   }
 
-  #add(tenant: string, change: number): void {
+  #add(tenant: string, change: number, isConnection: boolean): void {
     const count = (this.#byTenant.get(tenant) ?? 0) + change;
     if (count === 0) this.#byTenant.delete(tenant);
     else this.#byTenant.set(tenant, count);
     this.#open += change;
+    if (isConnection) this.#connections += change;
   }
 
   #reportIn(delayMs: number): void {
@@ -88,6 +93,7 @@ export class SubscriptionCounts {
     const report: SubscriptionReport = {
       gateway: this.gateway,
       open: this.#open,
+      connections: this.#connections,
       slow: this.#slow,
       refused: this.#refused,
     };

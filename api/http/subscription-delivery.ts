@@ -54,14 +54,17 @@ export interface Subscriber {
   readonly destroy: () => void;
 }
 
+/** Fails if the subscriber's key has been revoked, or its tenant deleted. */
+export type Reauthenticate = () => Promise<Failure | undefined>;
+
 export interface SubscriptionRequest {
   readonly caller: Caller;
   readonly target: SubscriptionTarget;
   readonly subscriber: Subscriber;
-  /** Is called at each heartbeat, so that revoking an API key ends its subscriptions. */
-  readonly reauthenticate: () => Failure | undefined;
+  /** Is called at each heartbeat, and before events or messages pass in either direction. */
+  readonly reauthenticate: Reauthenticate;
   /** Set if the subscriber wants a connection. */
-  readonly connection?: Omit<ConnectionRequest, 'caller'> | undefined;
+  readonly connection?: Omit<ConnectionRequest, 'caller' | 'reauthenticate'> | undefined;
 }
 
 interface Intervals {
@@ -152,11 +155,15 @@ export class Delivery implements ConnectionDelivery {
     subscriber.destroy();
   };
 
+  async #endIfRefused(): Promise<void> {
+    const refused = await this.#request.reauthenticate();
+    if (refused) this.end(refused);
+  }
+
   #beatLater(): void {
-    const { subscriber, reauthenticate, connection } = this.#request;
+    const { subscriber, connection } = this.#request;
     this.#heartbeat = this.#ports.timers.after(this.#intervals.heartbeatMs, () => {
-      const refused = reauthenticate();
-      if (refused) return this.end(refused);
+      void this.#endIfRefused();
       connection?.socket.checkAlive();
       if (this.#isOpen && !subscriber.isBlocked()) subscriber.sendHeartbeat(this.#after ?? 0);
       this.#beatLater();
@@ -211,6 +218,7 @@ export class Delivery implements ConnectionDelivery {
   async #send({ events, transient }: SerialisedPage): Promise<void> {
     const { subscriber } = this.#request;
     const { signal } = this.#stopping;
+    if (events.length + transient.length > 0) await this.#endIfRefused();
     for (let [durableAt, transientAt] = [0, 0]; !signal.aborted;) {
       const [event, other] = [events[durableAt], transient[transientAt]];
       if (event && (!other || event.sequence <= other.after)) {

@@ -51,14 +51,15 @@ export class Subscriptions {
    */
   async serve(request: SubscriptionRequest): Promise<Failure | undefined> {
     const { tenant } = request.caller;
-    const full = this.#counts.enter(tenant);
+    const isConnection = request.connection !== undefined;
+    const full = this.#counts.enter(tenant, isConnection);
     if (full) return full;
     this.#onCount(this.#counts.open);
     const delivery = new Delivery(request, this.#polls, this.#ports, this.#settings);
     try {
       return await this.#run(request, delivery);
     } finally {
-      this.#counts.leave(tenant, delivery.isTooSlow);
+      this.#counts.leave(tenant, { isConnection, wasSlow: delivery.isTooSlow });
       this.#onCount(this.#counts.open);
     }
   }
@@ -69,9 +70,14 @@ export class Subscriptions {
   }
 
   #run(request: SubscriptionRequest, delivery: Delivery): Promise<Failure | undefined> {
-    const { caller, target, connection } = request;
+    const { caller, target, connection, reauthenticate } = request;
     if (!connection) return delivery.run({ after: target.after });
     this.#sockets ??= new HeldSockets(this.#node, this.#ports.timers, this.#counts.gateway);
-    return serveConnection({ caller, ...connection }, delivery, this.#sockets, this.#ports);
+    return serveConnection(
+      { caller, reauthenticate, ...connection },
+      delivery,
+      this.#sockets,
+      this.#ports,
+    );
   }
 }

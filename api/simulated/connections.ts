@@ -177,7 +177,7 @@ class SimulatedSocket implements ClientSocket {
       caller,
       target,
       subscriber,
-      reauthenticate: () => undefined,
+      reauthenticate: async () => undefined,
       connection,
     });
     if (failed) send(JSON.stringify({ error: problemOf(failed.error) }));

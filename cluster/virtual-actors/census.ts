@@ -38,7 +38,9 @@ type Counts = readonly (readonly [name: string, count: number])[];
 type StoredRecord = {
   readonly state?: { readonly stateVersion?: number; readonly $fields?: { readonly code: string } };
 };
-type StoredMessage = { readonly payload?: { readonly type?: string } };
+type StoredMessage = {
+  readonly payload?: { readonly type?: string; readonly disconnected?: object };
+};
 
 /** A page ends at this much work, because the partition's other requests wait for it. */
 const PAGE_ROWS = 1_000;
@@ -73,7 +75,10 @@ export function countPage(
       actors: 1,
       sample: [key],
       reminders: countsOf<Reminder>(FIELD.reminder, ({ name }) => handlerOf(name)),
-      messages: countsOf<StoredMessage>(FIELD.failedMessage, ({ payload }) => payload?.type),
+      // The end of a connection needs no method: code without `onDisconnect` ignores it.
+      messages: countsOf<StoredMessage>(FIELD.failedMessage, ({ payload }) =>
+        payload?.disconnected ? undefined : payload?.type,
+      ),
     });
     if (rows >= PAGE_ROWS || length >= PAGE_LENGTH) return { groups: mergeCensus(each), next: key };
   }

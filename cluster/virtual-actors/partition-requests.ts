@@ -4,10 +4,12 @@ import {
   type ActorInspection,
   type ActorListing,
   type ClientEventBatch,
+  type ConnectionOpening,
   type ConnectionReport,
   type EndedSocket,
   errorOf,
   type FailingWorkList,
+  type OpenedConnection,
   type PolledPage,
   type RepairResult,
   valueIn,
@@ -18,7 +20,11 @@ import type { StoredState } from './actor-record.ts';
 import type { Backlog, Ticket } from './backlog.ts';
 import { type CensusPage, type CensusRequest, countPage } from './census.ts';
 import type { ConnectionLeases } from './connections/connection-leases.ts';
-import { connectionNamedLike, openConnectionsIn } from './connections/connection-rows.ts';
+import {
+  connectionNamedLike,
+  connectionRow,
+  openConnectionsIn,
+} from './connections/connection-rows.ts';
 import { lastEventIn, readEvents } from './event-feed.ts';
 import { FAILURES_MIN, type FailingRows } from './failing-rows.ts';
 import { failingWorkIn } from './failing-work.ts';
@@ -52,6 +58,8 @@ export interface Requests {
   readonly $connections: readonly [ConnectionReport, readonly EndedSocket[]];
   /** Passes a client's transient events to the other connections, unless its own has ended or the actor is paused. */
   readonly $relay: readonly [ClientEventBatch, null];
+  /** Moves an open connection to the socket on which its client has resumed it. The reply is null if there is none. */
+  readonly $resume: readonly [ConnectionOpening, OpenedConnection | null];
   readonly $inspect: readonly [null, ActorInspection];
   readonly $list: readonly [
     { prefix: string; after: string; limit: number },
@@ -77,6 +85,7 @@ const REQUESTS: ReadonlySet<string> = new Set<keyof Requests>([
   '$events',
   '$connections',
   '$relay',
+  '$resume',
   '$inspect',
   '$list',
   '$search',
@@ -158,6 +167,7 @@ export class PartitionRequests {
     if (type === '$events') return this.#events(key, payload);
     if (type === '$connections') return this.#home.leases.report(payload);
     if (type === '$relay') return this.#relay(key, payload);
+    if (type === '$resume') return this.#resume(key, payload);
     if (type === '$inspect') return this.#inspect(key);
     if (type === '$failing') return this.#failing(key, payload);
     if (type === '$search') return this.#search(payload);
@@ -206,6 +216,20 @@ export class PartitionRequests {
       lastEventIn(view),
     );
     return null;
+  }
+
+  /** It does not wait in the mailbox, because the connection would end as lost during a long turn or a pause. */
+  #resume(
+    key: string,
+    { id: wanted, gateway, socket }: ConnectionOpening,
+  ): OpenedConnection | null {
+    const { partition } = this.#home;
+    const stored = connectionNamedLike(partition.view(key), wanted);
+    if (!stored || stored.closeReason !== undefined) return null;
+    const nowMs = Math.floor(this.#type.ports.clock.wallMs());
+    void partition.commit([connectionRow(key, { ...stored, gateway, socket }, nowMs)]);
+    const { id, after, since, clientEvents = [] } = stored;
+    return { id, after, since, clientEvents };
   }
 
   #inspect(key: string): ActorInspection {

@@ -239,9 +239,10 @@ const virtualReadings = ({ node }: ObservedParts): readonly Reading[] =>
   ]);
 
 function gatewayReadings({ node }: ObservedParts): readonly Reading[] {
-  const { open, slow, refused } = node.gateway.subscriptions();
+  const { open, connections, slow, refused } = node.gateway.subscriptions();
   return [
     ['skein_actor_subscriptions', open],
+    ['skein_actor_connections', connections],
     ['skein_actor_subscriptions_dropped_total', slow, { reason: 'slow' }],
     ['skein_actor_subscriptions_dropped_total', refused, { reason: 'limit' }],
     ...Array.from(

@@ -14,6 +14,7 @@ import {
   type Result,
   type SkeinError,
   success,
+  type TenantId,
 } from '../../contracts/index.ts';
 
 export interface LocateOptions {
@@ -38,6 +39,7 @@ export interface LocatedActor {
 export interface ActorLocator {
   readonly virtual: Pick<VirtualActors, 'queries' | 'gatewayRequests' | 'accessOf'>;
   readonly isSharedKind?: IsSharedKind;
+  readonly isHalted?: (kind: string, tenant: TenantId) => boolean;
   readonly locate: (actor: ActorName, options: LocateOptions) => Promise<Result<LocatedActor>>;
 }
 

@@ -55,6 +55,7 @@ import {
   type SkeinError,
   type SkillPackage,
   success,
+  type TenantId,
   type TraceContext,
   unknownOption,
   unsafeToRepeat,
@@ -421,6 +422,15 @@ export class NodeActors {
     // The turn of a durable actor checks this itself. Any other does not know its caller's tenant.
     const halted = isDurable ? undefined : this.#parts.halted?.({ skill: kind, tenant });
     if (halted) return { ok: false, error: halted };
+    if (read.value.opening) {
+      const route = {
+        kind: actor.value.kind,
+        key: actor.value.key,
+        timeoutMs: read.value.timeoutMs,
+      };
+      const resumed = await virtual.gatewayRequests.resume(route, read.value.opening);
+      if (resumed) return success(resumed as unknown as Json);
+    }
     const timeoutMs = Math.max(
       1,
       Math.ceil(read.value.timeoutMs - (system.clock.monotonicMs() - startMs)),
@@ -459,6 +469,11 @@ export class NodeActors {
     }
     if (error.code === 'ACTOR_PAUSED') return failure(error.code, { actor: actorName(kind, key) });
     return this.#explain(kind, error);
+  }
+
+  /** @internal */
+  isHalted(kind: string, tenant: TenantId): boolean {
+    return this.#parts.halted?.({ skill: kind, tenant }) !== undefined;
   }
 
   /**

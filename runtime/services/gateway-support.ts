@@ -44,6 +44,8 @@ export type GatewayRelay = ClientEventBatch & NamedActor;
 export interface SubscriptionReport {
   readonly gateway: string;
   readonly open: number;
+  /** How many of the open subscriptions are connections. A gateway of an earlier release has none. */
+  readonly connections?: number;
   /** Slow subscribers that were disconnected since the last report. */
   readonly slow: number;
   /** Subscriptions that were refused at the limit since the last report. */
@@ -74,7 +76,10 @@ export class GatewaySupport {
   readonly #tokenKeys: () => readonly Uint8Array[];
   readonly #actors: () => ActorLocator;
   readonly #ports: Pick<Ports, 'clock' | 'timers'>;
-  readonly #gateways = new Map<string, { readonly open: number; readonly atMs: number }>();
+  readonly #gateways = new Map<
+    string,
+    { readonly open: number; readonly connections: number; readonly atMs: number }
+  >();
   #slow = 0;
   #refused = 0;
 
@@ -131,8 +136,10 @@ export class GatewaySupport {
     return this.#actors().virtual.gatewayRequests.report({ ...report, actors });
   }
 
-  /** Passes a client's transient events to the owner of their actor. */
+  /** Passes a client's transient events to the owner of their actor, unless that is halted. */
   async relay({ from, events, ...actor }: GatewayRelay): Promise<null> {
+    const { tenant } = splitActorKey(actor.key);
+    if (this.#actors().isHalted?.(actor.kind, tenant)) return null;
     await this.#actors().virtual.gatewayRequests.relay(this.#storedAddressOf(actor), {
       from,
       events,
@@ -172,22 +179,24 @@ export class GatewaySupport {
     }
   }
 
-  report({ gateway, open, slow, refused }: SubscriptionReport): void {
+  report({ gateway, open, connections = 0, slow, refused }: SubscriptionReport): void {
     if (open === 0) this.#gateways.delete(gateway);
-    else this.#gateways.set(gateway, { open, atMs: this.#ports.clock.monotonicMs() });
+    else this.#gateways.set(gateway, { open, connections, atMs: this.#ports.clock.monotonicMs() });
     this.#slow += slow;
     this.#refused += refused;
   }
 
   /** Returns the sums over the gateways that report to this node. */
-  subscriptions(): Omit<SubscriptionReport, 'gateway'> {
+  subscriptions(): Required<Omit<SubscriptionReport, 'gateway'>> {
     const oldestMs = this.#ports.clock.monotonicMs() - REPORT_VALID_MS;
-    let open = 0;
-    for (const [gateway, report] of this.#gateways) {
-      if (report.atMs < oldestMs) this.#gateways.delete(gateway);
-      else open += report.open;
+    const sums = { open: 0, connections: 0, slow: this.#slow, refused: this.#refused };
+    for (const [gateway, { atMs }] of this.#gateways)
+      if (atMs < oldestMs) this.#gateways.delete(gateway);
+    for (const { open, connections } of this.#gateways.values()) {
+      sums.open += open;
+      sums.connections += connections;
     }
-    return { open, slow: this.#slow, refused: this.#refused };
+    return sums;
   }
 }
 

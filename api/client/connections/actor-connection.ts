@@ -19,6 +19,8 @@ const STABLE_MS = 1_000;
 /** The next token is fetched this long before the current one expires, or else after half of its time. */
 const RENEWAL_MS = 30_000;
 const CONFLICT = 409;
+/** A connection that has been open waits for these to end. A kind that existed is missing only while its hosts restart. */
+const OUTLASTED: ReadonlySet<unknown> = new Set(['HALTED', 'TENANT_SUSPENDED', 'SKILL_NOT_FOUND']);
 
 export class ClientConnection {
   id: string | undefined;
@@ -226,12 +228,11 @@ export class ClientConnection {
     this.#dropSocket(error, true);
     try {
       if (refusal?.code === 'EVENTS_EXPIRED') this.#skipLostEvents(refusal);
-      // A pause ends, and a kind that existed is missing only while the nodes that host it restart.
-      else if (
-        refusal?.code !== 'ACTOR_PAUSED' &&
-        (refusal?.code !== 'SKILL_NOT_FOUND' || this.id === undefined)
-      )
-        this.#transport.recover(error, openedMs !== undefined);
+      else
+        this.#transport.recover(
+          this.#mayPass(refusal) ? new Error(error.message) : error,
+          openedMs !== undefined,
+        );
     } catch (thrown) {
       return this.#finish({ error: thrown });
     }
@@ -241,6 +242,12 @@ export class ClientConnection {
     if (refusal?.code === 'TOKEN_EXPIRED' && openedMs !== undefined) return;
     this.#isConnected = false;
     this.#onStatus?.({ isConnected: false, error });
+  }
+
+  /** Returns whether a refusal that is final for a call only delays this connection. */
+  #mayPass(refusal: SkeinHttpError | undefined): boolean {
+    if (refusal?.code === 'ACTOR_PAUSED') return true;
+    return this.id !== undefined && OUTLASTED.has(refusal?.code);
   }
 
   #skipLostEvents(gap: SkeinHttpError): void {

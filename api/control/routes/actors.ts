@@ -70,7 +70,13 @@ const CorrelationIdSchema = Type.Unsafe<CorrelationId>({
   pattern: '^[0-9a-f]{32}$',
 });
 const count = Type.Integer({ minimum: 0 });
-const SubscriptionReport = closed({ gateway: text(64), open: count, slow: count, refused: count });
+const SubscriptionReport = closed({
+  gateway: text(64),
+  open: count,
+  connections: Type.Optional(count),
+  slow: count,
+  refused: count,
+});
 const GatewayReport = closed({
   gateway: text(64),
   lastSocket: count,

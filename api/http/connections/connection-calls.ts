@@ -9,8 +9,10 @@ import {
   mayBeProcessed,
   type Ports,
   type Result,
+  type SkeinError,
   sleep,
 } from '../../../contracts/index.ts';
+import { rateDelayMs } from '../../../runs/index.ts';
 import { backoffDelayMs } from '../../../transport/index.ts';
 import type { CallAnswer, CallFrame } from '../../client/connections/protocol.ts';
 import { problemOf } from '../responses.ts';
@@ -60,6 +62,12 @@ interface WaitingCall extends Pick<ReceivedFrame, 'release'> {
   readonly call: CallFrame;
   readonly receivedMs: number;
 }
+
+/** Of the quotas, only the rate frees itself. A call at another one would hold up the call that makes room. */
+const passesSoon = (error: SkeinError): boolean =>
+  error.code === 'QUOTA_EXCEEDED'
+    ? rateDelayMs(error) !== undefined
+    : error.retryable && error.code !== 'CONNECTION_CLOSED';
 
 export class ConnectionCalls {
   readonly #parts: ConnectionCallsParts;
@@ -135,8 +143,7 @@ export class ConnectionCalls {
       const result = await ask({ ...call, timeoutMs }).catch(
         (thrown): Failure => ({ ok: false, error: errorOf(thrown) }),
       );
-      if (result.ok || !result.error.retryable || result.error.code === 'CONNECTION_CLOSED')
-        return result;
+      if (result.ok || !passesSoon(result.error)) return result;
       // A later attempt that was not processed says nothing about an earlier one.
       if (failures === 1 || !mayBeProcessed(failed.error)) failed = result;
       await sleep(timers, backoffDelayMs(BACKOFF, failures, random));

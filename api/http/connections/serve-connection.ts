@@ -39,6 +39,8 @@ export type ConnectionMessage = Partial<CallAttempt> &
 
 export interface ConnectionRequest {
   readonly caller: Caller;
+  /** Fails if the caller has lost its access since the connection was opened. */
+  readonly reauthenticate: () => Promise<Failure | undefined>;
   readonly target: ConnectionTarget;
   readonly socket: CallSocket;
   /** Passes on the transient events of the client. */
@@ -71,7 +73,7 @@ const hashOf = (text: string, length: number): string =>
 
 /** Serves a connection until its socket ends, and returns the failure that has ended it, if one has. */
 export async function serveConnection(
-  { caller, target, socket, ask, relay }: ConnectionRequest,
+  { caller, reauthenticate, target, socket, ask, relay }: ConnectionRequest,
   delivery: ConnectionDelivery,
   sockets: HeldSockets,
   ports: ConnectionCallsParts['ports'],
@@ -98,12 +100,16 @@ export async function serveConnection(
       else delivery.end(why);
     };
     held.onEnded((reason) => end(connectionEnded(`${kind}/${key}`, reason)));
-    const call = (attempt: CallAttempt) => ask({ ...attempt, connectionId: id });
+    const call = async (attempt: CallAttempt) =>
+      (await reauthenticate()) ?? ask({ ...attempt, connectionId: id });
     const calls = new ConnectionCalls({ socket, ports, awaitReader, end, ask: call });
     const clientEvents = (start.clientEvents ?? []).filter(
       (type) => caller.scope?.methods?.includes(type) ?? true,
     );
-    const broadcasts = new ClientEvents(clientEvents, (events) => relay({ from: id, events }));
+    const broadcasts = new ClientEvents(
+      clientEvents,
+      async (events) => (await reauthenticate()) ?? relay({ from: id, events }),
+    );
     socket.listen(({ text, release }) => {
       const frame = readFrame(text);
       if (frame.ok && 'id' in frame.value) return calls.add(frame.value, release);

@@ -3,8 +3,10 @@ import {
   type ActorSockets,
   type ClientEventBatch,
   CONNECTION_REPORT_MS,
+  type ConnectionOpening,
   type ConnectionReport,
   type EndedSocket,
+  type OpenedConnection,
   type PolledPage,
 } from '../../../contracts/index.ts';
 import { awaitEvents, type EventPosition, type QueryParts } from '../actor-queries.ts';
@@ -32,6 +34,16 @@ export class GatewayRequests {
   async relay(address: VirtualAddress, batch: ClientEventBatch): Promise<void> {
     const opened = await this.#parts.opened();
     if (opened.ok) await opened.value.request({ ...address, timeoutMs: RELAY_MS }, '$relay', batch);
+  }
+
+  /** Returns undefined unless the owner has the connection, and has moved it to the new socket. */
+  async resume(
+    route: VirtualAddress & { readonly timeoutMs: number },
+    opening: ConnectionOpening,
+  ): Promise<OpenedConnection | undefined> {
+    const opened = await this.#parts.opened();
+    const answer = opened.ok ? await opened.value.request(route, '$resume', opening) : undefined;
+    return answer?.kind === 'answered' ? (answer.value ?? undefined) : undefined;
   }
 
   /** Sends each partition its part of a report. One that does not answer is left out, because the next report repeats it. */

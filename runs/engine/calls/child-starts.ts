@@ -124,18 +124,26 @@ export class ChildStarts {
     const wait = { kind: 'child', run: runId, untilMs: null, ...detached } as const;
     if (!recorded) run.emit({ type: 'step.paused', step: call.step.id, call: call.call, wait });
     const retries = this.#retries;
+    // The parent can publish an event while its child is being created, and the child must see that.
+    const { steps, retriedAtMs = 0 } = run.record;
+    const requestedAtMs = Math.floor(
+      Math.max(steps.get(call.step.id)?.startedAtMs ?? run.record.atMs, retriedAtMs),
+    );
     this.#creating++;
-    run.after(this.#createOnceRecorded(definition.value, isDetached), (created) => {
-      this.#creating--;
-      if (created.ok) this.#onCreated(call, runId);
-      else if (!REFUSALS.has(created.error.code)) return run.interrupt(created.error);
-      else {
-        // The refusal is out of date if a sibling has finished meanwhile.
-        if (retries === this.#retries) this.#holdBack(created.error);
-        this.add(call);
-      }
-      this.#advance();
-    });
+    run.after(
+      this.#createOnceRecorded({ ...definition.value, requestedAtMs }, isDetached),
+      (created) => {
+        this.#creating--;
+        if (created.ok) this.#onCreated(call, runId);
+        else if (!REFUSALS.has(created.error.code)) return run.interrupt(created.error);
+        else {
+          // The refusal is out of date if a sibling has finished meanwhile.
+          if (retries === this.#retries) this.#holdBack(created.error);
+          this.add(call);
+        }
+        this.#advance();
+      },
+    );
   }
 
   #holdBack(refusal: SkeinError): void {

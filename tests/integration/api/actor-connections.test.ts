@@ -21,6 +21,7 @@ valueIn(await gateway.node.register(valueIn(await gateway.node.describe(file))))
 const { url } = await gateway.serve();
 const key = gateway.keyOf('default');
 const server = new SkeinClient({ url, key });
+const operator = new SkeinClient({ url, key: gateway.keyOf('default', 'operator') }).actorRepairs;
 const room = (name) => server.actor('live', name);
 const tokenOf = async (name, user, options = {}) =>
   (await room(name).createToken({ identity: { name: user }, ...options })).token;
@@ -168,7 +169,7 @@ it('processes a burst of calls once each and in order, although their answers ar
   ]);
 });
 
-it('keeps a connection while its client renews the token', async () => {
+it('keeps a connection while its client renews the token, also if its actor is paused', async () => {
   const expiries = [];
   const after = (delayMs, fire) => {
     if (delayMs > 600_000) expiries.push(fire);
@@ -178,12 +179,10 @@ it('keeps a connection while its client renews the token', async () => {
     ports: { ...realPorts, timers: { ...realPorts.timers, after } },
   });
   const ada = await enter('renewed', 'Ada', { at });
+  await operator.pause('live', 'renewed');
   for (const expire of expiries.splice(0)) expire();
-  const openings = async () =>
-    (await server.inspectActor('live', 'renewed')).recentTurns.filter(
-      ({ method }) => method === 'onConnect',
-    );
-  await until('the connection was resumed', async () => (await openings()).length > 1);
+  await until('the connection was resumed', () => expiries.length > 0);
+  await operator.resume('live', 'renewed');
   expect(await ada.call.log()).toEqual(['+Ada']);
   expect(ada.statuses).toEqual([true]);
 });
@@ -275,7 +274,6 @@ it('closes a connection after the events of that turn, and its client stays away
 });
 
 it('lets a connection wait while its actor is paused, and accepts a token with a line break', async () => {
-  const operator = new SkeinClient({ url, key: gateway.keyOf('default', 'operator') }).actorRepairs;
   await operator.pause('live', 'paused');
   const refused = Promise.withResolvers();
   const client = new SkeinClient({ url, token: `${await tokenOf('paused', 'Ada')}\n` });
