@@ -5,6 +5,10 @@
  *
  * Every action also has `context.target`, the resource ID as a string, and `context.risk`, the
  * row's risk.
+ *
+ * A policy for a group is valid only if every action of the group has the attributes that it reads,
+ * and an invalid policy file denies everything. So a new action gets all the attributes that the
+ * other actions of its group share, with a default where it has no value of its own.
  */
 import type { ActionAttributes } from '../capabilities/capability.ts';
 import type { Risk } from './risk.ts';
@@ -73,13 +77,16 @@ export const ACTIONS: Readonly<Record<string, ActionRow>> = {
   'runs.start': row('Workflow', { key: 'String' }, EFFECT),
   'runs.signal': row('Workflow', { key: 'String', signal: 'String' }, EFFECT),
   'runs.cancel': row('Workflow', { key: 'String' }, EFFECT),
-  'runs.publish': row('Event', {}, EFFECT),
+  'runs.publish': { ...row('Event', { key: 'String' }, EFFECT), defaults: { key: '' } },
   'notify.send': {
     ...row('Channel', { recipients: 'Strings', domains: 'Strings', attachments: 'Long' }, EFFECT),
     defaults: { recipients: [], domains: [], attachments: 0 },
   },
   'llm.complete': row('Model', { maxTokens: 'Long' }, EFFECT),
-  'llm.embed': row('Model', { texts: 'Long' }, EFFECT),
+  'llm.embed': {
+    ...row('Model', { maxTokens: 'Long', texts: 'Long' }, EFFECT),
+    defaults: { maxTokens: 0 },
+  },
   'memory.remember': row('Memory', {}, EFFECT),
   'memory.recall': row('Memory', {}),
   'memory.forget': row('Memory', {}, EFFECT),

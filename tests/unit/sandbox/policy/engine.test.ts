@@ -49,6 +49,29 @@ describe('the policy engine', () => {
     }
   });
 
+  it.each([
+    ['api', 'context.role == "runner" && context.key == "k"'],
+    ['actor', 'context.key == "k" && context.message == "m"'],
+    ['fault', 'context.faults.contains("f") && context.nodes < 2 && context.forMs < 2'],
+    ['fs', 'context.op == "read" && context.writes'],
+    ['http', 'context.scheme == context.method && context.path == "/" && context.port == 1'],
+    ['kv', 'context.op == "get"'],
+    ['llm', 'context.maxTokens < 100'],
+    ['notify', 'context.recipients == context.domains && context.attachments == 0'],
+    ['random', 'context.bytes < 100'],
+    ['runs', 'context.key == "k"'],
+  ])('accepts a policy that an earlier release accepted for the group %s', (group, condition) => {
+    const text = `permit (principal, action in Action::"${group}", resource) when { ${condition} };`;
+    expect(checkPolicies(text, 'policy.cedar').problems).toEqual([]);
+  });
+
+  it('gives an action the default of an attribute that only its group needs', () => {
+    const publish = { principal, action: 'runs.publish', resource: { type: 'Event', id: 'paid' } };
+    const text =
+      'permit (principal, action in Action::"runs", resource) when { context.key == "" };';
+    expect(decide(text, { ...publish, attributes: {} }).allowed).toBe(true);
+  });
+
   it('denies everything with an empty policy set', () => {
     const { allowed, determining, reasons } = decide('', get('a.test'));
     expect({ allowed, determining }).toEqual({ allowed: false, determining: [] });
