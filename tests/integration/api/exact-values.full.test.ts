@@ -341,7 +341,12 @@ withNats.describe('a value arrives exactly as sent, or is refused with its path'
     });
     // Workflows store these values too.
     if (/workflow|runCode/.test(name)) return;
-    for (const value of [Number.NaN, 1n, new Map([[1, 2]]), () => 1])
+    const rich = [1n, new Map([[1, 2]])];
+    // An actor made with `defineDurableActor` takes them as well.
+    const takesRich = /typed client| event$|trusted actor/.test(name);
+    for (const value of takesRich ? rich : [])
+      expect(await send({ outer: [true, value] })).toEqual({ value: { outer: [true, value] } });
+    for (const value of [Number.NaN, () => 1, ...(takesRich ? [] : rich)])
       expect(await send({ outer: [true, value] }).catch(refusalOf)).toEqual({
         refusal: expect.stringContaining(PATH),
       });
