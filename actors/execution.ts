@@ -5,6 +5,7 @@
 
 import { hash } from 'node:crypto';
 import {
+  type ActiveGuard,
   type CallerContext,
   type CapabilityGrants,
   canonicalJson,
@@ -39,6 +40,7 @@ export interface ExecutionRequest {
   /** The grants and resource limits come from the call's contract. The sandbox enforces them. */
   readonly grants: CapabilityGrants;
   readonly withheld?: Withheld;
+  readonly guards?: readonly ActiveGuard[];
   readonly resources: ResourceContract;
   /** See `RunRequest.responseBytes`. */
   readonly responseBytes?: number;

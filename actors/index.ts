@@ -99,6 +99,11 @@ export type {
 export { announce } from './effects/at-most-once.ts';
 export type { HostPermits, HostRequest, HostTicket } from './effects/effects-actor.ts';
 export { effectsActor, linesActor } from './effects/effects-actor.ts';
+export {
+  type GuardedCaller,
+  type GuardRequest,
+  serveGuardRequest,
+} from './effects/guard-requests.ts';
 export { kvActor } from './effects/kv-actor.ts';
 export {
   actualCostOf,

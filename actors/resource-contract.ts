@@ -3,9 +3,12 @@
  * and the operator. The tightest limit always wins. The sandbox enforces the result.
  */
 import {
+  type ActiveGuard,
   type CallerContext,
   type CapabilityGrants,
   failure,
+  guardSettingsOf,
+  joinGuards,
   LIMITS,
   type Offers,
   type ResourceContract,
@@ -41,6 +44,8 @@ export interface CallContract {
   readonly grants: CapabilityGrants;
   /** For each requested capability that is not granted, a sentence that explains why. */
   readonly withheld: Withheld;
+  /** Absent if there are none, or if the call cannot reach a model. */
+  readonly guards?: readonly ActiveGuard[];
 }
 
 /** The grants and limits that apply to all calls of a run. */
@@ -53,6 +58,8 @@ export interface ContractTerms {
   readonly ceilings: readonly ResourceLimits[];
   /** What the tenant is offered now. It is never stored, so that a change applies to open runs. */
   readonly offers?: Offers | undefined;
+  /** The guards that the run declares, or has inherited from its parent. */
+  readonly guards?: readonly ActiveGuard[] | undefined;
   /** Set if the run is executed on behalf of a peer cluster. */
   readonly origin?: Origin;
   /** What the run's caller has said about itself. The runs that it starts inherit it. */
@@ -74,7 +81,7 @@ export interface Origin {
  */
 export function contractOf(
   manifest: SkillManifest,
-  { grants, ceilings, offers }: ContractTerms,
+  { grants, ceilings, offers, guards: ofRun }: ContractTerms,
 ): Result<CallContract> {
   const refusing = ceilings.find(({ skills }) => skills && !skills.includes(manifest.name));
   if (refusing) {
@@ -99,12 +106,25 @@ export function contractOf(
     if (capability === 'secret') return [[name, byCeiling || UNGRANTED_SECRET] as const];
     return [[name, isGiven ? byCeiling : ungrantedTo(manifest)] as const];
   });
+  // The guards of a workflow are among those of its run.
+  const guards =
+    granted.llm || granted.http
+      ? joinGuards(
+          ofRun,
+          manifest.workflow ? [] : manifest.guards,
+          ceilings.flatMap(guardsOfLimits),
+        )
+      : [];
   return success({
+    ...(guards.length > 0 && { guards }),
     resources: resourcesOf(manifest, ceilings, granted.http),
     grants: granted,
     withheld: Object.fromEntries(withheld.filter(([, why]) => why !== '')),
   });
 }
+
+const guardsOfLimits = ({ guards = [] }: ResourceLimits): readonly ActiveGuard[] =>
+  guards.map((guard) => ({ ...guardSettingsOf(guard), isOfLimits: true }));
 
 /** Returns the grants that a tenant's offers widen. `limit` reduces them to what is requested and allowed. */
 function offeredGrants(

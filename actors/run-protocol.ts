@@ -3,6 +3,7 @@
 import type { Json, ResponsePart, Result, SkeinError } from '../contracts/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
 import type { Checkpoint, Demand } from '../sandbox/index.ts';
+import type { GuardRequest } from './effects/guard-requests.ts';
 
 /** An amount to spend, or an amount that was spent. */
 export type Cost = {
@@ -85,6 +86,8 @@ export type RunRef = ActorRef<{
   checkpoint: { payload: OfAttempt & Checkpoint; reply: SkeinError | undefined };
   /** Adds to the run's stream. */
   output: { payload: OfAttempt & { readonly output: CallOutput }; reply: unknown };
+  /** Executes, records or recalls the decisions of a call's guards. */
+  guard: { payload: OfAttempt & { readonly request: GuardRequest }; reply: unknown };
   /** Gives a workflow's code a part of a response. */
   part: { payload: OfAttempt & { readonly part: ResponsePart }; reply: Demand | undefined };
 }>;

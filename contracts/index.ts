@@ -396,6 +396,20 @@ export {
   type ResponsePart,
 } from './skills/fetch-protocol.ts';
 export type {
+  Guard,
+  GuardInput,
+  GuardPoint,
+  GuardSettings,
+  GuardVerdict,
+} from './skills/guard-types.ts';
+export {
+  type ActiveGuard,
+  GUARD_POINTS,
+  guardSettingsOf,
+  hasGuards,
+  joinGuards,
+} from './skills/guards.ts';
+export type {
   Capabilities,
   ResourceContract,
   SkillManifest,
@@ -531,7 +545,7 @@ export {
   jsonEndingWith,
   keepEncoded,
 } from './values/encoded-json.ts';
-export { isExactNumber, parseKeepingDigits } from './values/exact-number.ts';
+export { isExactNumber, parseKeepingDigits, parseVerbatim } from './values/exact-number.ts';
 export {
   encodeBody,
   isFormType,

@@ -204,6 +204,8 @@ export const LIMITS = {
   tools: 64,
   turns: 100,
   callsOfTurn: 32,
+  /** The time in which a guard must decide. */
+  guardMs: 60_000,
   /** The tools in one request to a model, and the tool calls in one of its messages, as in OpenAI's API. */
   modelTools: 128,
   runWallMs: 600_000,

@@ -10,6 +10,7 @@ import type { IfInferred, ProbedName } from './types/inference.ts';
 import type { InferredActor, TestableMethods } from './types/inferred-actor.ts';
 import type { StandardSchema } from './types/standard-schema.ts';
 
+export type { Guard, GuardSettings } from '../contracts/skills/guard-types.ts';
 export type { ActorStorage, FiredReminder, StorageRange } from './skill.ts';
 export type {
   ActorCallOptions,
@@ -191,6 +192,7 @@ const OPTIONS: Readonly<Record<keyof AnyDurableActor, Rule>> = {
   ],
   reminders: OBJECT,
   capabilities: OBJECT,
+  guards: ['a list of guards', Array.isArray],
   limits: OBJECT,
   resident: ofType('boolean'),
   passivateAfterIdleMs: integer(1_000, 86_400_000),

@@ -6,6 +6,8 @@
  * `actor` as well or instead. Inside the sandbox `Date` is virtual and `Math.random` is seeded, so
  * that a call can be replayed with the same result.
  */
+export type { GuardInput, GuardPoint, GuardVerdict } from '../contracts/skills/guard-types.ts';
+
 /**
  * A header whose value the node fills in from a secret, so the skill never sees it. It needs the
  * `secret` capability as well as `http`.

@@ -17,6 +17,13 @@ import type { Untyped, UntypedCalls } from './types/workflow-calls.ts';
 import type { Workflow } from './types/workflow-context.ts';
 import type { WorkflowOptions } from './types/workflow-options.ts';
 
+export type {
+  Guard,
+  GuardInput,
+  GuardPoint,
+  GuardSettings,
+  GuardVerdict,
+} from '../contracts/skills/guard-types.ts';
 export type { ActorFailingEvent, RunFailedEvent } from '../contracts/tenants/failure-events.ts';
 export {
   decodeValue,

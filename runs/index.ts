@@ -69,6 +69,7 @@ export { eraseRuns, type RunTarget } from './erasure/erase-runs.ts';
 export { type ErasedRun, RunEraser } from './erasure/run-eraser.ts';
 export { FlowControl } from './flow/flow-control.ts';
 export { GATE_KIND } from './flow/gate-actor.ts';
+export { NodeGuards } from './guards/node-guards.ts';
 export { type Difference, differences, firstDifference } from './history/differences.ts';
 export type { RunEvent, RunStarted } from './history/events.ts';
 export { isTransient } from './history/events.ts';

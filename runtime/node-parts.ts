@@ -30,6 +30,7 @@ import {
   failureRules,
   isWaitNotice,
   type NodeApprovals,
+  NodeGuards,
   NodeRuns,
   PartitionedRuns,
   type PrepareParts,
@@ -163,6 +164,7 @@ export class NodeParts {
   readonly stopping = new AbortController();
   readonly #node: SkeinNode;
   readonly #contents: Contents;
+  readonly #guards: NodeGuards;
   readonly #prepare: PrepareParts;
   readonly #localControl: RunController;
 
@@ -211,6 +213,7 @@ export class NodeParts {
       actors: () => this.actors,
       runs: () => this.localIndex,
       hosts: () => this.limits.hosts,
+      guardsOf: (caller, trace) => this.#guards.linkOf(caller, trace),
       hear: (run, line) => this.runs.handles.publish(run, line),
       onSandboxUnavailable: () => void this.health.suspectSandbox(),
       onApproval: (event) => this.runs.approvals.changed(event),
@@ -321,6 +324,15 @@ export class NodeParts {
       publicUrl: () => publicUrlOf(base.options, this.endpoints),
       events: this.triggers.forRuns,
     };
+    const { tenants: limits } = this.services.effects;
+    this.#guards = new NodeGuards({
+      system,
+      pool: this.membership?.delegation.delegator ?? this.services.pool,
+      workflows: this.workflows,
+      lookup: this.#prepare,
+      limitsOf: (tenant) => [...(options.policy ? [options.policy] : []), limits.ceilingOf(tenant)],
+      offersOf: (tenant) => limits.offersOf(tenant),
+    });
     this.usage = openUsage(this);
     this.runs = this.#openRuns();
     this.#localControl = this.#openControl();

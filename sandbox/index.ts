@@ -40,6 +40,13 @@ export type { FileRequest } from './files/file-request.ts';
 export { parsePath } from './files/path-name.ts';
 export { fileText } from './files/serve-file.ts';
 export { type WorkspaceOwner, Workspaces } from './files/workspaces.ts';
+export type {
+  CallGuards,
+  GuardDecision,
+  GuardLink,
+  GuardRecord,
+  GuardReply,
+} from './guards/guard-link.ts';
 export { type ActorTurnHandler, compileActorTurn } from './guest/actor-turn.ts';
 export { GUEST_ENCODE } from './guest/encode.ts';
 export { memoryClassOf, SHARED_HOST } from './hosts/host-limits.ts';
@@ -139,7 +146,6 @@ export {
 export {
   type ActionFacts,
   type AuditFact,
-  actionHash,
   grantedRequest,
   guardedAction,
   guardedCall,
@@ -152,6 +158,7 @@ export {
 export { type CheckedPolicies, checkPolicies } from './policy/policy-file.ts';
 export { grantsPolicy } from './policy/policy-for-tests.ts';
 export {
+  actionHash,
   type Decision,
   type PolicyRequest,
   type Principal,

@@ -219,8 +219,11 @@ function taskOf(invocation: Invocation, kv: ActorRef): Task {
     operators: _operators,
     // A spot check would blame the other node for a result that depends on module variables.
     mayReuseContext: _mayReuseContext,
-    ...request
+    guards,
+    ...rest
   } = invocation;
+  // A replay calls no model.
+  const request = guards && !invocation.tape ? { ...rest, guards } : rest;
   const { task = invocation.seed } = invocation;
   return { task, skill: skillNameOf(skill), tenant, request, kv };
 }

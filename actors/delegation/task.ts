@@ -224,6 +224,8 @@ export const taskMessage = (task: Task): TaskMessage & { readonly request: strin
 
 /** Returns why every other node would reject a task, or undefined if it can be sent. */
 export function whyUnsendable(task: Task): string | undefined {
+  if (task.request.guards)
+    return 'a call with guards must execute on the node of its run, which serves them';
   const { request } = taskMessage(task);
   if (Buffer.byteLength(request) > LIMITS.transferBytes)
     return `the input and effect log exceed ${LIMITS.transferBytes} bytes, the limit between nodes`;

@@ -22,7 +22,12 @@ import {
   runPolicyOf,
   tracingOfCall,
 } from '../../sandbox/index.ts';
-import { type effectsActor, remoteFiles, remoteServices } from '../effects/effects-actor.ts';
+import {
+  type effectsActor,
+  nodeGuardLink,
+  remoteFiles,
+  remoteServices,
+} from '../effects/effects-actor.ts';
 import { remoteKeyValue } from '../effects/kv-actor.ts';
 import { withHostLimits } from '../effects/limited-hosts.ts';
 import { contractOf } from '../resource-contract.ts';
@@ -66,7 +71,7 @@ export class TurnCalls {
     const idempotencyKey = `${task}/${++this.#count}`;
     const contract = contractOf(skill.manifest, terms(tenant, skill));
     if (!contract.ok) return contract;
-    const { withheld } = contract.value;
+    const { withheld, guards: declared } = contract.value;
     const caller = { skill, tenant, secretsFile: services?.secretsFile };
     const { grants, secrets } = secretsOfCall(system, caller, contract.value.grants);
     const policyGeneration = services?.policyGeneration?.() ?? 0;
@@ -84,6 +89,14 @@ export class TurnCalls {
       signal: this.#abort.signal,
       onEgress: () => undefined,
     };
+    const guarded = {
+      code: skill,
+      tenant,
+      grants,
+      task,
+      correlationId,
+      context: this.#turn.context,
+    };
     const served = await guardedCall(
       call,
       grants,
@@ -94,6 +107,10 @@ export class TurnCalls {
         correlationId,
         clock: system.clock,
         timers: system.timers,
+        guards: declared && {
+          declared,
+          link: nodeGuardLink(services?.effects, guarded, this.#sender()),
+        },
       },
     );
     return explainDenial(judgeDoubt(call, served, skill), skill.manifest, withheld);
@@ -108,15 +125,21 @@ export class TurnCalls {
     if (effects) system.tell(effects, 'runEnded', { tenant, run: task });
   }
 
-  #effects(secret: HostEffects['secret'], wallMs: number): HostEffects {
-    const { system, services } = this.#deps;
-    const { tenant, task, trace, address, context } = this.#turn;
-    if (!services?.effects) return {};
-    const send: Detached = {
+  #sender(): Detached {
+    const { system } = this.#deps;
+    const { trace } = this.#turn;
+    return {
       trace,
       tell: (ref, type, ...payload) => system.tell(ref, type, ...payload),
       ask: (ref, type, payload, options) => system.ask(ref, type, payload, { trace, ...options }),
     };
+  }
+
+  #effects(secret: HostEffects['secret'], wallMs: number): HostEffects {
+    const { system, services } = this.#deps;
+    const { tenant, task, address, context } = this.#turn;
+    if (!services?.effects) return {};
+    const send = this.#sender();
     const client = sendingAs(httpClientOf(system), { tenant, actorKind: this.#turn.skill });
     const hosts = services.limitedHosts;
     return {

@@ -14,6 +14,7 @@ import {
   LIMITS,
   type Result,
   type RunId,
+  type TraceContext,
   type WaitReason,
 } from '../../contracts/index.ts';
 import {
@@ -31,6 +32,7 @@ import type {
   Embedding,
   FileRequest,
   Files,
+  GuardLink,
   HaltableCalls,
   HostEffects,
   Memories,
@@ -42,8 +44,16 @@ import type {
   Workspaces,
 } from '../../sandbox/index.ts';
 import type { AttemptOfRun, TransientEvent } from '../run-protocol.ts';
+import {
+  GUARD_ASK,
+  type GuardedCaller,
+  type GuardRequest,
+  remoteGuardLink,
+  serveGuardRequest,
+} from './guard-requests.ts';
 import { OutputSender } from './output-sender.ts';
 import { OpenStorages } from './storage-reads.ts';
+import { TextTaps } from './text-taps.ts';
 
 /** An HTTP request that needs a permit of its host. */
 export interface HostRequest {
@@ -81,6 +91,8 @@ export interface NodeEffects {
   readonly models: Models;
   readonly actors: Actors;
   readonly memories: Memories;
+  /** Serves the guards of calls that have no run. */
+  readonly guardsOf: (caller: GuardedCaller, trace: TraceContext | undefined) => GuardLink;
   /** Applies the kill switch to all calls of these services. */
   readonly calls: HaltableCalls;
 }
@@ -103,7 +115,7 @@ export const effectsActor = defineActor({
   mailbox: { capacity: LIMITS.waitingCalls },
   initial: (effects: NodeEffects, ctx: ActorContext) => {
     ctx.after('sweep', SWEEP_MS, 'sweep');
-    return effects;
+    return { ...effects, taps: new TextTaps() };
   },
   receive: {
     file: (
@@ -131,6 +143,22 @@ export const effectsActor = defineActor({
         }),
       );
     },
+    /** Like `complete`, but the caller reads the streamed text. The reply has what it has not read yet. */
+    completeTapped: (
+      { calls, models, taps },
+      { tap, ...request }: Completion & { readonly tap: string },
+      ctx,
+    ) => {
+      const onText = taps.open(tap);
+      const answer = calls.serve(request, (signal) => models.complete(request, signal, onText));
+      return ctx.replyLater(answer.then((result) => ({ result, unread: taps.close(tap) })));
+    },
+    readTap: ({ taps }, tap: string, ctx) => ctx.replyLater(taps.read(tap)),
+    guard: (
+      { guardsOf },
+      { caller, request }: { readonly caller: GuardedCaller; readonly request: GuardRequest },
+      ctx,
+    ) => ctx.replyLater(serveGuardRequest(guardsOf(caller, ctx.trace), request)),
     embed: ({ calls, models }, request: Embedding, ctx) =>
       ctx.replyLater(calls.serve(request, (signal) => models.embed(request, signal))),
     price: ({ models }, model: string, ctx) => ctx.replyLater(models.price(model)),
@@ -188,6 +216,26 @@ export const remoteStorage =
     return answer.kind === 'answered' ? answer.value : { ok: false, error: answer.error };
   };
 
+/** Returns the link to the node, which serves the guards of a call that has no run. */
+export function nodeGuardLink(
+  ref: ActorRef | undefined,
+  { code, ...rest }: GuardedCaller,
+  send: Detached,
+): GuardLink {
+  const caller = { ...rest, code: { ...code, source: '' } };
+  return remoteGuardLink(async (request) => {
+    if (ref)
+      return send.ask(ref as RefOf<typeof effectsActor>, 'guard', { caller, request }, GUARD_ASK);
+    return {
+      kind: 'answered',
+      value: failure('CAPABILITY_DENIED', {
+        capability: 'guards',
+        reason: 'this node cannot execute them',
+      }),
+    };
+  });
+}
+
 /** Returns a proxy for one run's workspace. An unanswered request fails with FILE_FAILED. */
 export function remoteFiles(ref: ActorRef, owner: WorkspaceOwner, send: Detached): Files {
   const effects = ref as RefOf<typeof effectsActor>;
@@ -235,6 +283,27 @@ export function remoteServices(
     ...(deployment && { version: formatDeployment(deployment) }),
     ...(context && { context }),
   };
+  let taps = 0;
+  const completeTapped = async (
+    request: Completion,
+    { run, step, call, attempt }: AttemptOfRun,
+    onText: (text: string, at: number) => void,
+  ): Promise<Result<Json>> => {
+    const tap = `${run.path} ${step} ${call} ${attempt} ${++taps}`;
+    const options = within(request.timeoutMs);
+    const completed = send.ask(effects, 'completeTapped', { ...request, tap }, options);
+    let at = 0;
+    for (;;) {
+      const read = await send.ask(effects, 'readTap', tap, options);
+      if (read.kind !== 'answered' || read.value === null) break;
+      onText(read.value, at);
+      at += read.value.length;
+    }
+    const answer = await completed;
+    if (answer.kind !== 'answered') return { ok: false, error: answer.error };
+    onText(answer.value.unread, at);
+    return answer.value.result;
+  };
   return {
     notify: {
       send: async (note) =>
@@ -246,10 +315,11 @@ export function remoteServices(
         const answer = await send.ask(effects, 'price', model, within(ASK_MS));
         return answer.kind === 'answered' ? answer.value : undefined;
       },
-      complete: async (request) => {
+      complete: async (request, _signal, onText) => {
         const to = request.stream ? output?.to : undefined;
         // The text follows the items that were emitted before.
         if (to) await output?.drained;
+        if (to && onText) return completeTapped(request, to, onText);
         const asked = to ? { ...request, to } : request;
         return answered(await send.ask(effects, 'complete', asked, within(request.timeoutMs)));
       },

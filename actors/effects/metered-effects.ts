@@ -59,7 +59,17 @@ export function metered(
   const counted: Counted = { tokens: 0 };
   const models = llm && {
     price: llm.price,
-    complete: (request: Completion) => complete(llm, request, budget, counted),
+    complete: (
+      request: Completion,
+      signal?: AbortSignal,
+      onText?: (text: string, at: number) => void,
+    ) =>
+      complete(
+        { ...llm, complete: (asked) => llm.complete(asked, signal, onText) },
+        request,
+        budget,
+        counted,
+      ),
     embed: (request: Embedding) => embed(llm, request, budget, counted),
   };
   return {

@@ -1,8 +1,9 @@
 /** Sends the live output of a call to its run, in order. What arrives during one message goes into the next. */
 import type { Json, SkeinError } from '../../contracts/index.ts';
 import type { Detached } from '../../kernel/index.ts';
-import type { PartSink } from '../../sandbox/index.ts';
+import type { GuardLink, PartSink } from '../../sandbox/index.ts';
 import type { AttemptOfRun, RunRef } from '../run-protocol.ts';
+import { GUARD_ASK, remoteGuardLink } from './guard-requests.ts';
 
 const ASK = { timeoutMs: 60_000 };
 const MESSAGE_BYTES = 128 * 1024;
@@ -43,6 +44,14 @@ export class OutputSender {
   /** Voids the text so far, because the model has failed in the middle of it. */
   abandonText(): void {
     if (this.drained) this.#queue({ restart: 'answer', bytes: 0 });
+  }
+
+  /** Returns the link to the run that serves the call's guards. */
+  guardLink(): GuardLink {
+    const { run, ...attempt } = this.to;
+    return remoteGuardLink((request) =>
+      this.#sender.ask(run as RunRef, 'guard', { ...attempt, request }, GUARD_ASK),
+    );
   }
 
   readonly sendPart: PartSink = async (part) => {

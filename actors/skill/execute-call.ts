@@ -3,6 +3,7 @@
 import { SpanStatusCode, trace } from '@opentelemetry/api';
 import {
   type CapabilityGrants,
+  type CorrelationId,
   failure,
   type Log,
   type Result,
@@ -32,6 +33,7 @@ import {
   traceOf,
 } from '../../kernel/index.ts';
 import {
+  type CallGuards,
   type CallSecrets,
   canResume,
   type HostCallBegun,
@@ -53,6 +55,7 @@ import { announce, checkpointSink, toAnnounce } from '../effects/at-most-once.ts
 import {
   type CallOfRun,
   type linesActor,
+  nodeGuardLink,
   remoteFiles,
   remoteServices,
   remoteStorage,
@@ -217,6 +220,7 @@ export async function executeCall(
     checkpoints: checkpointSink(request, send),
     onItem: output?.addItem,
     onPart: output?.sendPart,
+    guarding: guardsOfCall(state, request, { correlationId, send, output }),
     ...request,
     grants,
     timeLeftMs: endAtMs - clock.monotonicMs(),
@@ -286,6 +290,26 @@ function httpOfCall(
     resumable: task !== undefined && keepsProgress && isOwn ? { task, isDirect } : undefined,
     turn: task !== undefined && request.entry?.kind === 'actor' ? { task, mayStop } : undefined,
   });
+}
+
+/** The run of a call serves its guards, and the node serves those of any other. */
+function guardsOfCall(
+  { skill: code, tenant, effects }: CallServices,
+  { guards: declared, grants, seed, task = seed, callerContext: context }: ExecutionRequest,
+  {
+    correlationId,
+    send,
+    output,
+  }: {
+    readonly correlationId: CorrelationId;
+    readonly send: Detached;
+    readonly output: OutputSender | undefined;
+  },
+): CallGuards | undefined {
+  if (!declared) return undefined;
+  if (output) return { declared, link: output.guardLink(), stream: output };
+  const caller = { code, tenant, grants, task, correlationId, context };
+  return { declared, link: nodeGuardLink(effects, caller, send) };
 }
 
 function effectsOf(

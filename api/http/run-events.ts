@@ -1,6 +1,8 @@
 /** The public form of run events. Their schemas decide which fields a client receives. */
+
 import Type, { type TObject, type TProperties } from 'typebox';
 import type { SkeinError } from '../../contracts/index.ts';
+import { GUARD_POINTS } from '../../contracts/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import { detailOf, ownLabels, WaitViewSchema, waitOf } from './run-views.ts';
 
@@ -81,6 +83,15 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
     agreeing: count('The number of executions that agreed.'),
     replicas: count('The number of executions.'),
   }),
+  'guard.decided': event('A guard decided on a text that reaches or leaves a model.', {
+    ...ofAttempt,
+    guard: text('The name of the guard.'),
+    on: Type.Enum(GUARD_POINTS, { description: 'What it inspected.' }),
+    tool: Type.Optional(text('The tool of a result or a call.')),
+    verdict: Type.Enum(['pass', 'rewrite', 'block', 'hold', 'approved']),
+    reason: Type.Optional(text('The reason that the guard gave.')),
+    approval: Type.Optional(approval),
+  }),
   'step.succeeded': event('A step succeeded.', { step }),
   'step.failed': event('A step failed.', {
     step,
@@ -151,6 +162,7 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
   'run.approval': null,
   'attempt.reached': null,
   'step.noted': null,
+  'guard.noted': null,
   'attempt.checkpoint': null,
   'attempt.recovered': null,
   'workflow.activated': null,

@@ -88,6 +88,12 @@ export function progressPrinter(
         const more = fields === undefined ? '' : ` ${dim(JSON.stringify(fields))}`;
         return printTimed(`${nameOf(event)}: ${paint(level)} ${printable(message)}${more}`);
       }
+      case 'guard.decided': {
+        const { guard, verdict, on, tool, reason } = event;
+        if (verdict === 'pass') return;
+        const about = `${on}${tool === undefined ? '' : ` of ${tool}`}${reason ? `: ${reason}` : ''}`;
+        return printTimed(printable(`${nameOf(event)}: guard ${guard}: ${verdict} (${about})`));
+      }
       case 'step.verified': {
         if ((calls.get(event.step)?.total ?? 1) > FEW_CALLS) return;
         const threads = event.executions

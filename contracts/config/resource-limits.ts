@@ -4,6 +4,7 @@
  * grants are intersected.
  */
 import Type, { type Static } from 'typebox';
+import { GuardsSchema } from '../skills/guards.ts';
 import { HostSchema, HTTP_LIMITS, ResourceSchema } from '../skills/manifest.ts';
 
 /** The schema of the capabilities that can be granted to skills. */
@@ -151,6 +152,7 @@ export const CeilingSchema = Type.Object(
     ),
     resources: Type.Optional(ResourceSchema),
     grants: Type.Optional(GrantSchema),
+    guards: Type.Optional(GuardsSchema),
   },
   { additionalProperties: false, $id: 'https://skein.dev/schemas/ceiling.json', title: 'Ceiling' },
 );

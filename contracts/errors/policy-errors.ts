@@ -15,6 +15,18 @@ export const POLICY_ERRORS = {
     (d) => `policy denies ${d.action} on ${d.resource}: ${d.reason} (decision ${d.decision})`,
     '`skein policy explain DECISION` shows which policies were evaluated and what is missing.',
   ),
+  GUARD_BLOCKED: denied<{
+    guard: string;
+    on: 'prompt' | 'result' | 'call' | 'answer';
+    tool?: string;
+    reason?: string;
+    /** The tokens that the model used for the blocked answer. */
+    usage?: { inputTokens: number; outputTokens: number };
+  }>(
+    (d) =>
+      `the guard ${d.guard} blocked ${d.on === 'answer' ? 'an' : 'a'} ${d.on}${d.tool === undefined ? '' : ` of ${d.tool}`}${d.reason === undefined ? '' : `: ${d.reason}`}`,
+    'If the guard has failed or is wrong, correct it and retry the run. Otherwise change the input. The run’s history lists each decision.',
+  ),
   REMOTE_CONTROL_REFUSED: row(
     'supervision',
     403,

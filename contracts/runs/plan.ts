@@ -7,6 +7,7 @@ import Type, { type Static } from 'typebox';
 import { GrantSchema } from '../config/resource-limits.ts';
 import { LABEL } from '../config/settings.ts';
 import { LIMITS } from '../limits.ts';
+import { GuardsSchema } from '../skills/guards.ts';
 import { closed } from '../validation/check.ts';
 import { BudgetSchema, SPENDING } from './budget.ts';
 import { CALLER_ID_LENGTH_MAX } from './caller-id.ts';
@@ -289,6 +290,7 @@ export const PlanSchema = Type.Object(
         description: 'The capabilities granted to the plan’s skills. Default: log only.',
       }),
     ),
+    guards: Type.Optional(GuardsSchema),
     steps: Type.Array(StepSchema, {
       minItems: 1,
       maxItems: LIMITS.planSteps,

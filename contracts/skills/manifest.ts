@@ -11,6 +11,7 @@ import type { PackageDeployment } from '../tenants/deployment.ts';
 import { EVENT_NAME } from '../tenants/triggers.ts';
 import { AuthorSchema } from '../validation/author-schema.ts';
 import { closed } from '../validation/check.ts';
+import { GuardsSchema } from './guards.ts';
 
 /** A host with an optional port, without a scheme or path. */
 export const HostSchema = Type.String({
@@ -276,6 +277,7 @@ const WorkflowSchema = Type.Object(
           {
             name: Type.String({ maxLength: 200 }),
             budget: Type.Optional(BudgetSchema),
+            guards: Type.Optional(GuardsSchema),
             ignored: Type.Array(Type.String({ maxLength: 20 }), { maxItems: 10 }),
           },
           closed,
@@ -283,7 +285,7 @@ const WorkflowSchema = Type.Object(
         {
           maxItems: 1_000,
           description:
-            'The workflows in the file that have a budget of their own, or options without effect.',
+            'The workflows in the file that have a budget or guards of their own, or options without effect.',
         },
       ),
     ),
@@ -334,6 +336,7 @@ export const ManifestSchema = Type.Object(
     actor: Type.Optional(ActorModuleSchema),
     workflow: Type.Optional(WorkflowSchema),
     capabilities: Type.Optional(CapabilitySchema),
+    guards: Type.Optional(GuardsSchema),
     resources: Type.Optional(ResourceSchema),
     cost: Type.Optional(CostSchema),
     effects: Type.Optional(

@@ -67,3 +67,16 @@ function normalized(literal: string): Decimal {
 
 const isSame = (a: Decimal, b: Decimal): boolean =>
   a.digits === b.digits && a.exponent === b.exponent;
+
+const { rawJSON } = JSON as unknown as { readonly rawJSON: (text: string) => object };
+
+/**
+ * Parses JSON so that `JSON.stringify` writes every number with its original digits. A number that
+ * would be rounded becomes an opaque object.
+ * @throws SyntaxError
+ */
+export const parseVerbatim = (text: string): unknown =>
+  JSON.parse(text, (_key, value: unknown, context?: { readonly source?: string }) => {
+    const literal = typeof value === 'number' ? context?.source : undefined;
+    return literal === undefined || isExactNumber(literal) ? value : rawJSON(literal);
+  });

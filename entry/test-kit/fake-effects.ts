@@ -15,6 +15,7 @@ import { standaloneHook } from '../../runtime/index.ts';
 import type { HostEffects, LogLine } from '../../sandbox/index.ts';
 import { memoryKeyValue } from '../../store/index.ts';
 import { requireArgument } from './expectation.ts';
+import type { FakeGuards } from './fake-guards.ts';
 import { type FakeServices, fakeServices } from './fake-services.ts';
 import { type MemoryFiles, memoryFiles } from './memory-files.ts';
 import type { SteppedTime } from './stepped-time.ts';
@@ -65,6 +66,8 @@ export interface SkillFakes extends FakeServices {
   readonly files?: Readonly<Record<string, string>>;
   /** The initial memories of agents, by agent name. Default: none. */
   readonly memory?: Readonly<Record<string, readonly string[]>>;
+  /** The guards that the code declares, as functions by name. One that is missing blocks. */
+  readonly guards?: FakeGuards;
   /** The seed of `ctx.random`. Default: `skein`. */
   readonly random?: string;
 }
@@ -81,6 +84,7 @@ export const FAKE_OPTIONS = knownOptions<SkillFakes>({
   tenantSecrets: true,
   notify: true,
   llm: true,
+  guards: true,
   embed: true,
   actor: true,
 });

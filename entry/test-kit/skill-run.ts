@@ -1,11 +1,13 @@
 /** Executes a skill under test. Both the first run and its replays use this. */
 import { resourcesOf } from '../../actors/index.ts';
 import {
+  type ActiveGuard,
   type CapabilityGrants,
   type CorrelationId,
   DEFAULT_TENANT,
   failure,
   type Json,
+  joinGuards,
   NO_USAGE,
   newRunId,
   type Result,
@@ -25,6 +27,7 @@ import {
 } from '../../sandbox/index.ts';
 import { packageOf } from '../../skills/index.ts';
 import { fakeEffects, type SkillFakes } from './fake-effects.ts';
+import { fakeGuards } from './fake-guards.ts';
 import { loadHandler } from './load-handler.ts';
 import { type HostedSkill, runInFakeHost, type SkillHandler } from './skill-host.ts';
 import { type SteppedTime, steppedTime } from './stepped-time.ts';
@@ -72,6 +75,8 @@ export interface SkillExecution {
   /** Default: the default export. */
   readonly entry?: RunEntry;
   readonly grants: CapabilityGrants;
+  /** Default: those of the manifest. */
+  readonly guards?: readonly ActiveGuard[] | undefined;
   readonly fakes: SkillFakes;
   readonly seed: string;
   readonly startWallMs: number;
@@ -159,6 +164,7 @@ async function host(
     grants: execution.grants,
     withheld: withheldBy(execution.grantUsage ?? 'testSkill({ grants })', manifest),
     policy: grantsPolicy(execution.grants),
+    guarding: fakeGuards(execution.guards ?? joinGuards(manifest.guards), execution.fakes.guards),
     seed: execution.seed,
     startWallMs: execution.startWallMs,
     correlationId: CORRELATION_ID,

@@ -1,5 +1,6 @@
 /** The definition of a durable actor. */
 
+import type { Guard } from '../../contracts/skills/guard-types.ts';
 import type { FiredReminder, SkillContext } from '../skill.ts';
 import type { Connection, EndedConnection } from './actor-connections.ts';
 import type { DurableContext, TypedActorContext } from './actor-context.ts';
@@ -91,6 +92,8 @@ export interface DurableActor<
   readonly capabilities?: {
     readonly [Name in Exclude<keyof SkillContext, 'emit'>]?: boolean | string | object;
   };
+  /** The skills or tools that inspect what reaches or leaves a model, in this order. */
+  readonly guards?: readonly Guard[];
   /** The limits of one sandboxed turn, as in `skill.json`. */
   readonly limits?: { readonly [Name in LimitName]?: number };
   /** Whether sandboxed turns may reuse a context. Default true. */

@@ -1,4 +1,5 @@
 /** The options of a workflow. */
+import type { Guard } from '../../contracts/skills/guard-types.ts';
 import type { SkillContext } from '../skill.ts';
 import type { Declarations } from './declarations.ts';
 import type { StandardSchema } from './standard-schema.ts';
@@ -35,6 +36,8 @@ export interface WorkflowOptions<Input = Untyped> extends Declarations {
   readonly capabilities?: {
     readonly [Name in Exclude<keyof SkillContext, 'emit'>]?: boolean | string | object;
   };
+  /** The skills or tools that inspect what reaches or leaves a model, in this order. They also apply to the run's skills and children. */
+  readonly guards?: readonly Guard[];
   /** Whether a request other than GET or HEAD may be repeated after a crash. Default `once`: it may not. */
   readonly effects?: 'idempotent' | 'once';
   /** Limits on what the run's calls may spend, as in a plan. */

@@ -49,9 +49,15 @@ export function clerk({ text, tools, results }) {
   return `As far as I know: ${/^- (?:\[.*?\] )?(.*)$/m.exec(text)?.[1] ?? 'nothing.'}`;
 }
 
+/** Returns the next response of the agent that sums up a page. It repeats what it has read. */
+export function reader({ results: [page] }) {
+  return page ? `The page says: ${page}` : { calls: [{ tool: 'read_page', input: {} }] };
+}
+
 /** Chooses the script that matches the request. */
 export function respond(asked) {
   if (asked.tools.includes('calculate')) return report(asked);
+  if (asked.tools.includes('read_page')) return reader(asked);
   const isClerk = asked.tools.includes('remember') || asked.text.includes('The new fact:');
   return isClerk ? clerk(asked) : onboard(asked);
 }

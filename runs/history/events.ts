@@ -17,6 +17,7 @@ import type {
   TraceContext,
   Usage,
 } from '../../contracts/index.ts';
+import type { GuardDecision } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/plans/plan-waits.ts';
 import type { ToolDelivery } from '../tools/deliveries.ts';
@@ -270,6 +271,13 @@ export type RunEvent =
       readonly tape?: StoredValue;
     } & OfCall)
   | ({ readonly type: 'step.resumed'; readonly approval: string } & OfCall)
+  /** A guard has decided on a text that reaches or leaves a model. */
+  | ({ readonly type: 'guard.decided' } & GuardDecision & OfAttempt)
+  /** What the guards have made of some texts, so that neither they nor a model are asked again. */
+  | ({
+      readonly type: 'guard.noted';
+      readonly memos: Readonly<Record<string, StoredValue>>;
+    } & OfAttempt)
   /** A call waits for a time, a signal or a peer cluster. */
   | ({ readonly type: 'step.paused'; readonly wait: Wait } & OfCall)
   /**

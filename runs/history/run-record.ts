@@ -162,6 +162,8 @@ export interface RunRecord {
   readonly retryKeys: Map<string, string>;
   /** The events of the run's approvals, by approval ID. */
   readonly approvals: Map<string, readonly StoredValue[]>;
+  /** What the guards have made of each text since the latest manual retry. */
+  readonly guardMemos: Map<string, StoredValue>;
   /** Skills that a retry has replaced, keyed by their names in the plan. */
   skills: Readonly<Record<string, StoredValue>>;
   /** The budget that a retry has set instead of the plan's. */
@@ -196,6 +198,7 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
   signalKeys: new Map(),
   retryKeys: new Map(),
   approvals: new Map(),
+  guardMemos: new Map(),
   skills: {},
   atMs,
   workedMs: 0,
@@ -371,6 +374,12 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
     case 'step.resumed':
     case 'peer.reached':
       return change(record, event, { state: 'running' });
+    case 'guard.decided':
+      if (event.usage) spend(record, event.step, { usage: event.usage });
+      return;
+    case 'guard.noted':
+      for (const [key, memo] of Object.entries(event.memos)) record.guardMemos.set(key, memo);
+      return;
     case 'step.verified':
       spend(record, event.step, event);
       if (event.output) change(record, event, { state: 'done', output: event.output });
@@ -475,6 +484,8 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       endBackoffs(record);
       record.paused = undefined;
       record.retriedAtMs = atMs;
+      // A guard may have been corrected.
+      record.guardMemos.clear();
       record.budget = event.budget ?? record.budget;
       if (event.idempotency) record.retryKeys.set(event.idempotency.key, event.idempotency.hash);
       return retry(record, event);

@@ -7,6 +7,7 @@ import { dirname, isAbsolute, relative, resolve } from 'node:path';
 import {
   failure,
   type Json,
+  joinGuards,
   LIMITS,
   type Plan,
   type Result,
@@ -45,6 +46,7 @@ export async function withSubPlans(
 ): Promise<Result<Plan>> {
   if (!plan.steps.some(({ skill }) => isPlanFile(skill) || isModule(skill))) return success(plan);
   const steps: Step[] = [];
+  let guards = plan.guards;
   const outer = within.at(-1);
   const refuse = (pointer: string, found: string, expected: string) =>
     failure('PLAN_INVALID', { ...(outer ? { file: outer } : {}), pointer, found, expected });
@@ -94,11 +96,24 @@ export async function withSubPlans(
       );
     }
     if (target !== undefined) steps.push(stepOfPlan(step, target, whole.value));
-    else steps.push(...partsOf(step, whole.value, relative(folder, dirname(file))));
+    else {
+      const place = relative(folder, dirname(file));
+      steps.push(...partsOf(step, whole.value, place));
+      // The steps of both plans become one run, so the guards of either apply to all.
+      const inner = joinGuards(whole.value.guards).map((each) => ({
+        ...each,
+        name: located(each.name, place),
+      }));
+      if (inner.length > 0) guards = joinGuards(guards, inner) as Plan['guards'];
+    }
     if (steps.length > LIMITS.planSteps) break;
   }
-  return checkPlan({ ...plan, steps });
+  return checkPlan({ ...plan, steps, ...(guards && { guards }) });
 }
+
+/** Returns how the outer plan names a skill of a sub-plan in the folder `place`. */
+const located = (skill: string, place: string): string =>
+  /^\.|\//.test(skill) && !isAbsolute(skill) ? `./${relative('.', resolve(place, skill))}` : skill;
 
 /** Returns the inlined steps. `place` is the sub-plan's folder, relative to the outer plan's. */
 function partsOf(outer: Step, { steps, input, output }: Plan, place: string): readonly Step[] {
@@ -110,10 +125,7 @@ function partsOf(outer: Step, { steps, input, output }: Plan, place: string): re
     const both = [when, own && inCondition(own, names)].filter((each) => each !== undefined);
     return both.length === 0 ? {} : { when: both.map((each) => `(${each})`).join(' && ') };
   };
-  const skillOf = (skill: string): string =>
-    /^\.|\//.test(skill) && !isAbsolute(skill)
-      ? `./${relative('.', resolve(place, skill))}`
-      : skill;
+  const skillOf = (skill: string): string => located(skill, place);
   const toolOf = (tool: NonNullable<Step['tools']>[number]) =>
     typeof tool === 'string' ? skillOf(tool) : { ...tool, skill: skillOf(tool.skill) };
   const parts = steps.map(

@@ -1,12 +1,14 @@
 /** The definitions of runs that execute workflow code, and the labels that relate such runs. */
 import { posix } from 'node:path';
 import {
+  type ActiveGuard,
   type Budget,
   CODE_LABEL,
   causedBy,
   DEPLOYMENT_LABEL,
   failure,
   type Json,
+  joinGuards,
   LIMITS,
   type Plan,
   type Result,
@@ -90,6 +92,17 @@ export function usedPath(user: string, path: string): string {
   return joined.startsWith('/') || joined.startsWith('../') ? joined : `./${joined}`;
 }
 
+/** Returns the guards of a run: those of its parent, and its own. A path is given as its key in the run's `skills`. */
+export function guardsOf(
+  run: Pick<RunDefinition, 'plan' | 'skills' | 'terms' | 'workflow'>,
+): readonly ActiveGuard[] {
+  if (run.workflow === undefined) return joinGuards(run.terms.guards, run.plan.guards);
+  const code = codeOf(run);
+  const own = joinGuards(code.manifest.guards, memberOf(code, run.workflow)?.guards);
+  const located = own.map((guard) => ({ ...guard, name: skillKeyOf(run, guard.name) }));
+  return joinGuards(run.terms.guards, located);
+}
+
 export interface Child {
   readonly runId: RunId;
   readonly name: string;
@@ -104,7 +117,7 @@ export interface Child {
 }
 
 /**
- * Returns the definition of a child. It has its parent's grants and limits, and a budget no larger
+ * Returns the definition of a child. It has its parent's grants, limits and guards, and a budget no larger
  * than its parent's. Fails with WORKFLOW_LIMIT_EXCEEDED.
  */
 export function childDefinition(
@@ -118,6 +131,7 @@ export function childDefinition(
     workDir,
     callerTrace,
     awaitedBy = [],
+    workflow,
   }: RunDefinition,
   { runId, name, wanted, skill, input, isDetached, step, labels: ofParent }: Child,
 ): Result<RelatedDefinition> {
@@ -136,6 +150,7 @@ export function childDefinition(
   const budget = tighter(own, plan.budget);
   const paths = [...skills].filter(([key]) => key.includes('/'));
   const { origin: _, ...inherited } = terms;
+  const guards = guardsOf({ plan, skills, terms, workflow });
   const holders = plan.labels?.[FLOW_LABEL] ? [{ runId: parent, workflow: plan.plan }] : [];
   return success({
     runId,
@@ -144,11 +159,14 @@ export function childDefinition(
     workDir,
     input,
     workflow: name,
-    terms: inherited,
+    terms: guards.length > 0 ? { ...inherited, guards } : inherited,
     callerTrace: step ? causedBy(step, callerTrace) : callerTrace,
     awaitedBy: isDetached ? [] : [...awaitedBy, ...holders],
     plan: workflowPlan(name, wanted, { ...skill.manifest.workflow, budget, labels }),
-    skills: new Map([...(skill.manifest.workflow?.uses ? paths : []), [wanted, skill]]),
+    skills: new Map([
+      ...(skill.manifest.workflow?.uses || guards.length > 0 ? paths : []),
+      [wanted, skill],
+    ]),
   });
 }
 

@@ -3,6 +3,12 @@ import { type Failure, failure } from '../../contracts/index.ts';
 import type { RunArgs } from '../engine/run/run-args.ts';
 import { codeOf } from './definition.ts';
 
+/** What decides which tools some code may call. */
+export type ToolCaller = Pick<
+  RunArgs,
+  'plan' | 'skills' | 'runId' | 'tenant' | 'terms' | 'workflows' | 'offersOf'
+>;
+
 const deny = (tool: string, remedy: string): Failure =>
   failure('CAPABILITY_DENIED', {
     capability: `tool ${tool}`,
@@ -10,7 +16,7 @@ const deny = (tool: string, remedy: string): Failure =>
   });
 
 /** Fails with CAPABILITY_DENIED if deployed code may not call an embedded tool. */
-export function refuseEmbeddedTool(args: RunArgs, name: string): Failure | undefined {
+export function refuseEmbeddedTool(args: ToolCaller, name: string): Failure | undefined {
   const { access = 'all' } = codeOf(args).deployment ?? {};
   const tool = args.workflows.tools.find(name, args.runId);
   const isLeftToPolicy = access === 'connected' && args.terms.grants === 'to-policy';
@@ -23,7 +29,7 @@ export const refuseConnectedTool = (name: string): Failure =>
   deny(name, 'a key that serves tools (`skein keys create NAME --tools …`)');
 
 /** Fails with CAPABILITY_DENIED if a tenant's own code calls a tool or skill that the tenant is not offered. */
-export function refuseUnoffered(args: RunArgs, name: string): Failure | undefined {
+export function refuseUnoffered(args: ToolCaller, name: string): Failure | undefined {
   const { deployment, manifest } = codeOf(args);
   const isOfTenant = deployment?.access === 'public' || manifest.workflow?.sealed;
   const offered = isOfTenant ? args.offersOf?.(args.tenant)?.tools : undefined;

@@ -6,6 +6,7 @@ import {
   errorOf,
   failure,
   formatDeployment,
+  hasGuards,
   KeyedMutex,
   type Log,
   type RemovalResult,
@@ -155,6 +156,8 @@ export class NodeDeployments {
         this.#checkReuse(request, requested, before);
         const unfit = code && refuseSubscriptions(tenant, code, this.#parts.format());
         if (unfit) valueIn(unfit);
+        if (code?.definitions.some(({ manifest }) => hasGuards(manifest)))
+          refuse(refuseBeforeUpgrade('guards', this.#parts.format()));
         if (request.dryRun) return { requested, before };
         if (code) await this.#parts.subscribe?.(tenant, code);
         await this.#keepEarlierFields(tenant, before, id);

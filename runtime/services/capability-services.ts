@@ -9,10 +9,12 @@ import { join } from 'node:path';
 import {
   ActorWaits,
   effectsActor,
+  type GuardedCaller,
   type HostPermits,
   linesActor,
   type TransientEvent,
 } from '../../actors/index.ts';
+import type { TraceContext } from '../../contracts/index.ts';
 import {
   type Json,
   LIMITS,
@@ -25,6 +27,7 @@ import {
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { RunIndex } from '../../runs/index.ts';
 import {
+  type GuardLink,
   HaltableCalls,
   type HaltCheck,
   type MemoryCall,
@@ -62,6 +65,7 @@ export interface NodeEffectsParts {
   /** Undefined until the node is ready. */
   readonly actors: () => NodeActors | undefined;
   readonly hosts: () => HostPermits;
+  readonly guardsOf: (caller: GuardedCaller, trace: TraceContext | undefined) => GuardLink;
   /** Returns the members of the cluster. */
   readonly members: () => readonly { readonly node: NodeId }[];
 }
@@ -154,6 +158,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   });
   const effects = {
     hosts: parts.hosts,
+    guardsOf: parts.guardsOf,
     workspaces,
     notify: notifier,
     models,

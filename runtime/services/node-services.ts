@@ -36,7 +36,16 @@ export interface NodeBase {
 export interface LaterParts
   extends Pick<
     NodeEffectsParts,
-    'config' | 'tenants' | 'features' | 'members' | 'actors' | 'runs' | 'hear' | 'hosts' | 'storage'
+    | 'config'
+    | 'tenants'
+    | 'features'
+    | 'members'
+    | 'actors'
+    | 'runs'
+    | 'hear'
+    | 'hosts'
+    | 'storage'
+    | 'guardsOf'
   > {
   readonly onApproval: (event: ApprovalEvent) => void;
   readonly onSandboxUnavailable: () => void;
@@ -78,6 +87,7 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     runs: later.runs,
     hear: later.hear,
     hosts: later.hosts,
+    guardsOf: later.guardsOf,
     storage: later.storage,
   });
   const hashesKeysOf = (tenant: string): boolean => {

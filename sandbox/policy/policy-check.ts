@@ -3,12 +3,10 @@
  * it can be described to the policy, the engine permits it in time and, above low risk, approvers
  * have approved this exact action. An infrastructure fault delays the call, and every other outcome is a denial.
  */
-import { createHash } from 'node:crypto';
 import {
   type CapabilityGrants,
   type Clock,
   type CorrelationId,
-  canonicalJson,
   type Failure,
   failure,
   isOutage,
@@ -30,8 +28,11 @@ import {
   reviewedArguments,
   serveCall,
 } from '../capabilities/dispatch.ts';
+import type { CallGuards } from '../guards/guard-link.ts';
+import { serveWithGuards } from '../guards/serve-with-guards.ts';
 import { ACTIONS } from './actions.ts';
 import {
+  actionHash,
   type Decision,
   type PolicyRequest,
   type Principal,
@@ -100,6 +101,8 @@ export interface PolicyCheckContext {
   readonly patienceMs?: number | undefined;
   /** The ID of a permit for this call whose audit record is durable already. A changed policy gives another ID. */
   readonly recordedDecision?: string | undefined;
+  /** The guards of the calls that reach a model. */
+  readonly guards?: CallGuards | undefined;
 }
 
 /**
@@ -119,7 +122,10 @@ export async function guardedCall(
   return guarded(call, request, context, {
     refuse: () => refuseCall(call, permitted, effects),
     refuseBeforeApproval: () => refuseBeforeApproval(call, effects),
-    serve: () => serveCall(call, permitted, effects),
+    serve: () =>
+      context.guards
+        ? serveWithGuards(call, permitted, effects, { ...context, guards: context.guards })
+        : serveCall(call, permitted, effects),
   });
 }
 
@@ -357,15 +363,6 @@ async function claimFor(
     const reason = `the approval could not be requested: ${reasonOf(thrown)}`;
     return failure('APPROVAL_REFUSED', { approval: hash.slice(0, 16), reason });
   }
-}
-
-/** Returns the hex SHA-256 hash that binds an approval to one exact action. */
-export function actionHash(
-  { name, args }: Pick<CapabilityCall, 'name' | 'args'>,
-  { tenant, contentHash }: Principal,
-): string {
-  const action = canonicalJson({ args, call: name, contentHash, tenant });
-  return createHash('sha256').update(`skein-action-1\n${action}`).digest('hex');
 }
 
 const REFUSAL_CODES: ReadonlySet<string> = new Set([

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { canonicalJson, type SkillPackage, type TenantId } from '../../contracts/index.ts';
-import type { CapabilityAction } from '../capabilities/capability.ts';
+import type { CapabilityAction, CapabilityCall } from '../capabilities/capability.ts';
 import { ACTIONS } from './actions.ts';
 import type { Risk } from './risk.ts';
 
@@ -78,3 +78,12 @@ export const undecided = (request: PolicyRequest, reason: string): Decision => (
   ...refusal(request, reason),
   isUndecided: true,
 });
+
+/** Returns the hex SHA-256 hash that binds an approval to one exact action. */
+export function actionHash(
+  { name, args }: Pick<CapabilityCall, 'name' | 'args'>,
+  { tenant, contentHash }: Principal,
+): string {
+  const action = canonicalJson({ args, call: name, contentHash, tenant });
+  return createHash('sha256').update(`skein-action-1\n${action}`).digest('hex');
+}

@@ -91,6 +91,7 @@ export class HostCalls {
       clock,
       timers,
       patienceMs: patienceMsOf(request),
+      guards: request.guarding,
     };
   }
 

@@ -15,6 +15,7 @@ import {
 } from '../../contracts/index.ts';
 import type { HostEffects } from '../capabilities/dispatch.ts';
 import type { PartSink } from '../capabilities/live-response.ts';
+import type { CallGuards } from '../guards/guard-link.ts';
 import type { RunPolicy } from '../policy/policy-check.ts';
 import type { HeldExecution } from './call-hold.ts';
 import type { CheckpointSink } from './checkpoints.ts';
@@ -68,6 +69,8 @@ export interface RunRequest {
    * denied.
    */
   readonly policy?: RunPolicy;
+  /** The guards of the calls that reach a model. */
+  readonly guarding?: CallGuards | undefined;
   /** Seeds the guest's `Math.random`. The seed in `tape` takes precedence. */
   readonly seed: string;
   /**

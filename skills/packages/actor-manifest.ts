@@ -17,6 +17,7 @@ export const MANIFEST_FIELDS = [
   'version',
   'packageVersion',
   'capabilities',
+  'guards',
   'limits',
   'readOnly',
   'resident',
@@ -55,6 +56,7 @@ export function manifestOfActor(definition: AnyDurableActor, file?: string): Res
       passivateAfterIdleMs,
     },
     capabilities: definition.capabilities,
+    guards: definition.guards,
     resources: definition.limits,
   });
   const checked = copied.ok ? checkManifest(copied.value) : copied;

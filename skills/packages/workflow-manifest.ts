@@ -50,6 +50,7 @@ const OPTIONS: readonly string[] = [
   'events',
   'on',
   'capabilities',
+  'guards',
   'effects',
   'budget',
   'limits',
@@ -103,12 +104,18 @@ function membersOf(main: Definition, all: unknown): readonly object[] {
       (option) => each[option] !== undefined && !isDeepStrictEqual(each[option], main[option]),
     );
     const ignored = [...differing, ...(each.hasIdlePriority ? ['priority'] : [])];
-    const budget = each.name === main.name ? undefined : each.budget;
-    return budget || ignored.length > 0
-      ? { name: each.name, ignored, ...(budget && { budget }) }
+    const { budget, guards } = each.name === main.name ? ({} as Definition) : each;
+    return budget || guards || ignored.length > 0
+      ? { name: each.name, ignored, ...(budget && { budget }), ...(guards && { guards }) }
       : [];
   });
 }
+
+/** Reads an option that has not been validated yet. */
+const guardPathsOf = ({ guards }: { readonly guards?: unknown }): readonly string[] =>
+  (Array.isArray(guards) ? guards : [])
+    .map((guard) => String(guard?.name ?? guard))
+    .filter((name) => /^\.\.?\//.test(name));
 
 /**
  * Returns the manifest for the data of a definition and its bundled source. Fails with
@@ -128,8 +135,9 @@ export function manifestOfWorkflow(
     definition;
   const unknown = unknownOption(options);
   if (unknown) return failure('MANIFEST_INVALID', { file, ...unknown });
-  const uses = [...new Set([...source.matchAll(PATH_CALL)].map(([, path]) => path))].sort();
   const members = membersOf(definition, definition.all);
+  const called = [...source.matchAll(PATH_CALL)].map(([, path]) => path);
+  const uses = [...new Set([...called, ...[definition, ...members].flatMap(guardPathsOf)])].sort();
   const checked = checkManifest({
     name,
     version: version ?? '1.0.0',
@@ -151,6 +159,7 @@ export function manifestOfWorkflow(
       ...limits,
     },
     ...(capabilities && { capabilities }),
+    ...(definition.guards !== undefined && { guards: definition.guards }),
     ...(effects && { effects }),
   });
   if (checked.ok) return success(checked.value);

@@ -280,7 +280,6 @@ const STAGES: readonly Rule[] = [
       'cli/runs/goal-options.ts': 'prints a planner’s code',
       'cli/runs/plan.ts': 'prints a planner’s code as JSON',
       'contracts/values/exact-number.ts': 'reads the JSON text of a number, not a skill',
-      'features/ai/models/verbatim-json.ts': 'reads the JSON text of a number, not a skill',
       'features/planning/goal-run.ts': 'puts a planner’s code into the request for its run',
       'features/planning/validate-proposal.ts': 'compiles a planner’s code, and executes nothing',
       'features/workers/slot.ts': 'sends it to a worker',

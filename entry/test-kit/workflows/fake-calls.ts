@@ -157,6 +157,7 @@ export class FakeCalls implements Surroundings {
       manifest,
       input,
       grants,
+      guards: invocation.guards,
       seed,
       startWallMs,
     });

@@ -7,12 +7,12 @@ import {
   failure,
   LIMITS,
   type LlmModel,
+  parseVerbatim,
   type TraceHeaders,
 } from '../../../contracts/index.ts';
 import { postJson, redactor, type ServiceParts, statusFailure } from '../../../sandbox/index.ts';
 import { EventReader } from './event-reader.ts';
 import { reportedError } from './reported-error.ts';
-import { parseVerbatim } from './verbatim-json.ts';
 
 export const ANSWER_BYTES = LIMITS.hostCallResultBytes / 2;
 /** Each streamed chunk wraps about one word in several hundred bytes. */

@@ -3,7 +3,7 @@
  * keep a connection open, and on events that lack their blank line, so they get the events from here.
  */
 import { createParser } from 'eventsource-parser';
-import { parseVerbatim } from './verbatim-json.ts';
+import { parseVerbatim } from '../../../contracts/index.ts';
 
 type ModelEvent = Record<string, unknown> | '[DONE]';
 

@@ -5,12 +5,13 @@ import type {
   LanguageModelV4Message,
   LanguageModelV4ToolChoice,
 } from '@ai-sdk/provider';
+import { parseVerbatim } from '../../../contracts/index.ts';
 import type { ModelMessage, ToolCall } from '../../../entry/skill.ts';
 import type { Completion } from '../../../sandbox/index.ts';
 import { extraFields, withoutUnset } from './fields.ts';
 import { inOrder } from './property-order.ts';
 import type { Fields } from './provider.ts';
-import { parseArguments, parseVerbatim } from './verbatim-json.ts';
+import { parseArguments } from './verbatim-json.ts';
 
 type AssistantParts = Extract<LanguageModelV4Message, { role: 'assistant' }>['content'];
 

@@ -1,18 +1,5 @@
-/** Relays JSON between a model and its caller without rounding numbers, such as 64-bit IDs. */
-import { isExactNumber, type Json, parseKeepingDigits } from '../../../contracts/index.ts';
-
-const { rawJSON } = JSON as unknown as { readonly rawJSON: (text: string) => object };
-
-/**
- * Parses JSON so that `JSON.stringify` writes every number with its original digits. A number that
- * would be rounded becomes an opaque object.
- * @throws SyntaxError
- */
-export const parseVerbatim = (text: string): unknown =>
-  JSON.parse(text, (_key, value: unknown, context?: { readonly source?: string }) => {
-    const literal = typeof value === 'number' ? context?.source : undefined;
-    return literal === undefined || isExactNumber(literal) ? value : rawJSON(literal);
-  });
+/** Relays the arguments of tool calls between a model and its caller without rounding numbers, such as 64-bit IDs. */
+import { type Json, parseKeepingDigits, parseVerbatim } from '../../../contracts/index.ts';
 
 interface ToolArguments {
   /** A number that would be rounded is a string with the same digits. */

@@ -1,6 +1,6 @@
 /** The messages that a run receives from its node, its calls, operators and itself. */
 
-import type { CallOutput, Cost, Granted, OfAttempt } from '../../../actors/index.ts';
+import type { CallOutput, Cost, Granted, GuardRequest, OfAttempt } from '../../../actors/index.ts';
 import {
   type ResponsePart,
   type Result,
@@ -10,6 +10,7 @@ import {
 } from '../../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../../kernel/index.ts';
 import type { Checkpoint } from '../../../sandbox/index.ts';
+import { serveGuardsOfRun } from '../../guards/run-guards.ts';
 import type { RunEvent } from '../../history/events.ts';
 import { encodedOutput } from '../../workflow/call-results.ts';
 import { refusalOfAnswer } from '../../workflow/callbacks.ts';
@@ -72,6 +73,9 @@ export const runActor = defineActor({
           output.items.map((item) => encodedOutput('skill', item)),
         );
     },
+    /** A call that reaches a model consults its guards. */
+    guard: (run, asked: OfAttempt & { readonly request: GuardRequest }, ctx) =>
+      ctx.replyLater(serveGuardsOfRun(run, ctx.self, asked)),
     /** A part of a response has arrived for the workflow's code. */
     part: (run, { part, ...attempt }: OfAttempt & { readonly part: ResponsePart }) =>
       run.receive(attempt, part),

@@ -36,6 +36,7 @@ import type { CallLimiter } from '../../limits/call-limiter.ts';
 import type { RunDeliveries } from '../../requests/delivery.ts';
 import type { ConnectedTools } from '../../tools/connected-tools.ts';
 import type { RunEvents } from '../../triggers/waits/messages.ts';
+import { guardsOf } from '../../workflow/definition.ts';
 import type { DeployedTools } from '../../workflow/deployed-tools.ts';
 import { nonceOf, OWN_KEYS_FORMAT } from '../calls/call-identity.ts';
 import type { FailureRule } from '../calls/failure-rules.ts';
@@ -162,7 +163,8 @@ export function termsNow(args: RunArgs): ContractTerms {
   const offers = offersOf?.(tenant);
   if (offers?.tools && !isOwnOrOffered(args, offers.tools))
     own.push({ name: `\`offers.tools\` of tenant ${tenant}`, skills: offers.tools });
-  return { ...terms, ceilings: [...terms.ceilings, ...own], ...(offers && { offers }) };
+  const ceilings = [...terms.ceilings, ...own];
+  return { ...terms, ceilings, guards: guardsOf(args), ...(offers && { offers }) };
 }
 
 /** `refuseUnoffered` checks the calls of a tenant's own code, and an offered workflow calls what it needs. */

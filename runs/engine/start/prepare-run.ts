@@ -12,6 +12,7 @@ import {
   failure,
   isOutage,
   type Json,
+  joinGuards,
   type Log,
   type Plan,
   parseDeployment,
@@ -231,6 +232,7 @@ export async function findSkills(
     ...skillsOf(step).map((skill) => ({ ...step, skill })),
     ...(undo ? [{ id: undoName(step.id), skill: undo.skill }] : []),
   ]);
+  steps.push(...joinGuards(plan.guards).map(({ name }) => ({ id: 'guards', skill: name })));
   for (const step of steps as Plan['steps']) {
     const standIn = standInFor(step.skill);
     if (standIn?.peer !== undefined) {

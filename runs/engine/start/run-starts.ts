@@ -21,6 +21,7 @@ import {
 import { type AcceptanceClock, acceptedAt } from '../../flow/acceptance-clock.ts';
 import type { RunEvent } from '../../history/events.ts';
 import { idOfKey, keyedRunId } from '../../requests/delivery.ts';
+import { guardsOf } from '../../workflow/definition.ts';
 import { refuseBeforeUpgrade } from '../run/start-deadline.ts';
 import { notify, type RunHandle, type RunHandles } from '../run-handles.ts';
 import type { ResumeParts } from '../scheduling/resume-queue.ts';
@@ -206,6 +207,8 @@ export class RunStarts {
     if (startByMs !== undefined)
       refuseFor(refuseBeforeUpgrade('startBy', startRules?.format())?.error);
     if (callerContext) refuseFor(refuseBeforeUpgrade('context', startRules?.format())?.error);
+    if (guardsOf(prepared).length > 0)
+      refuseFor(refuseBeforeUpgrade('guards', startRules?.format())?.error);
     const definition = {
       ...ids,
       ...prepared,

@@ -62,3 +62,11 @@ it('before an upgrade is finalised, the calls fail and no turn stores an event',
   expect(await fromWorkflow('open')).toEqual(['ARGUMENT_INVALID', 'ARGUMENT_INVALID']);
   await expect(fromActor('open')).rejects.toThrow('skein upgrade finalize');
 });
+
+it('before an upgrade is finalised, no run starts with guards, which an old node would skip', async () => {
+  format = 5;
+  const guarded = files.make('return 1;', { options: "{ guards: ['screen'] }" });
+  expect(await runWorkflow(node, guarded)).toMatchObject({
+    error: { code: 'ARGUMENT_INVALID', details: { argument: 'guards' } },
+  });
+});

@@ -1,0 +1,99 @@
+/** Takes the decisions of guards to the audit log, and what they hold to approvers. */
+import { hash } from 'node:crypto';
+import { failure, type Json, type Result } from '../../contracts/index.ts';
+import type { CapabilityCall } from '../capabilities/capability.ts';
+import type { PolicyCheckContext } from '../policy/policy-check.ts';
+import {
+  actionHash,
+  type Decision,
+  decisionId,
+  type PolicyRequest,
+} from '../policy/policy-request.ts';
+import type { GuardDecision } from './guard-link.ts';
+
+/** A text that waits for approval. */
+export interface Hold extends Pick<GuardDecision, 'guard' | 'on' | 'tool' | 'reason'> {
+  readonly text: string;
+}
+
+/** The model call that is guarded. */
+export interface GuardedExchange {
+  readonly call: Pick<CapabilityCall, 'idempotencyKey'>;
+  readonly context: PolicyCheckContext;
+  readonly model: string;
+}
+
+const ACTION = 'guard.check';
+/** The texts of one approval fit its 64 KiB even if each character takes three bytes. */
+const REVIEWED_LENGTH = 16_000;
+const REVIEWED_HOLDS = 16;
+
+function factsOf(
+  { guard, on, tool, verdict }: GuardDecision,
+  { context: { principal, correlationId }, model }: GuardedExchange,
+): { request: PolicyRequest; decision: Decision; correlationId: typeof correlationId } {
+  const attributes = { on, verdict, model, ...(tool !== undefined && { tool }) };
+  const request = { principal, action: ACTION, resource: { type: 'Guard', id: guard }, attributes };
+  const decision: Decision = {
+    id: decisionId('', request),
+    allowed: verdict !== 'block' && verdict !== 'hold',
+    risk: verdict === 'hold' || verdict === 'approved' ? 'medium' : 'low',
+    determining: [],
+    reasons: [`guard ${guard}: ${verdict} (${on})`],
+    policyHash: '',
+    cached: false,
+  };
+  return { request, decision, correlationId };
+}
+
+const CODES: Readonly<Record<string, string>> = {
+  block: 'GUARD_BLOCKED',
+  hold: 'APPROVAL_REQUIRED',
+};
+
+/** The audit log cannot be erased, so it gets neither the text nor the guard's reason, which may quote it. */
+export function auditDecision(decision: GuardDecision, exchange: GuardedExchange): void {
+  const { verdict, approval } = decision;
+  const code = CODES[verdict];
+  exchange.context.policy?.audit?.({
+    ...factsOf(decision, exchange),
+    isEffect: true,
+    ...(code && { code }),
+    ...(approval && { approval }),
+  });
+}
+
+/** Consumes the approval of these texts and returns its ID, or requests one. Fails with APPROVAL_* or an outage. */
+export async function claimHolds(
+  holds: readonly [Hold, ...Hold[]],
+  exchange: GuardedExchange,
+): Promise<Result<string>> {
+  const { call, context } = exchange;
+  // A guard may word its reason differently when it is asked again.
+  const signed = holds.map(({ reason: _, ...held }) => held);
+  const action = actionHash({ name: ACTION, args: signed }, context.principal);
+  if (!context.policy?.claim) {
+    const reason = `the guard ${holds[0].guard} holds the call, and approvals are not available here`;
+    return failure('APPROVAL_REFUSED', { approval: action.slice(0, 16), reason });
+  }
+  return context.policy.claim({
+    ...factsOf({ ...holds[0], verdict: 'hold' }, exchange),
+    hash: action,
+    call: ACTION,
+    args: reviewed(holds),
+    ...(call.idempotencyKey !== undefined && { idempotencyKey: call.idempotencyKey }),
+  });
+}
+
+/** Shortens what is too long for an approver to read, and says so. */
+function reviewed(holds: readonly Hold[]): readonly Json[] {
+  const shown = holds.slice(0, REVIEWED_HOLDS);
+  const length = Math.floor(REVIEWED_LENGTH / shown.length);
+  const listed = shown.map(({ text, ...held }): Json => {
+    if (text.length <= length) return { ...held, text };
+    const whole = { length: text.length, sha256: hash('sha256', text) };
+    return { ...held, textStart: text.slice(0, length).toWellFormed(), ...whole };
+  });
+  const furtherHolds = holds.length - shown.length;
+  return furtherHolds > 0 ? [...listed, { furtherHolds }] : listed;
+}

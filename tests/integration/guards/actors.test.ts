@@ -1,0 +1,84 @@
+/** Guards around the model calls of actors, and guards that an application serves. */
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { ApiKeys } from '../../../api/http/index.ts';
+import { valueIn } from '../../../contracts/index.ts';
+import { defineDurableActor } from '../../../entry/actor.ts';
+import { connect } from '../../../entry/app.ts';
+import { realPorts } from '../../../host/index.ts';
+import { loadSkillPackage } from '../../../skills/index.ts';
+import { decide, pendingApprovals } from '../../support/approver.ts';
+import { guardedNode, INJECTION, screen } from '../../support/guards.ts';
+import { workflowFiles } from '../../support/workflows.ts';
+
+const { node, files, script, grants, close } = await guardedNode({
+  http: { port: 0 },
+  control: true,
+});
+afterAll(close);
+
+const capabilities = { llm: grants.llm };
+const say = async (_, content, ctx) =>
+  (await ctx.llm.complete({ model: 'small', messages: [{ role: 'user', content }] })).text;
+const actorSource = (kind, guard) => `import { defineDurableActor } from 'skein/actor';
+export default defineDurableActor({ kind: '${kind}', capabilities: ${JSON.stringify(capabilities)}, guards: ['${guard}'], methods: { say: ${say} } });`;
+
+valueIn(
+  await node.register(
+    valueIn(await loadSkillPackage(files.write('chat.ts', actorSource('sandboxed', 'screen')))),
+  ),
+);
+valueIn(
+  await node.actors.register(
+    defineDurableActor({ kind: 'trusted', capabilities, guards: ['screen'], methods: { say } }),
+  ),
+);
+
+describe.each(['sandboxed', 'trusted'])('a %s actor', (kind) => {
+  const ask = (text) => node.actors.actor(kind, 'one').call.say(text, { timeoutMs: 60_000 });
+
+  it('has its prompts and answers rewritten and blocked', async () => {
+    const asked = script(() => 'Ask bob@shop.com');
+    expect(await ask('I am ada@shop.com')).toBe('Ask [email]');
+    await expect(ask(INJECTION)).rejects.toMatchObject({ code: 'GUARD_BLOCKED' });
+    expect(asked().map(({ text }) => text.trim())).toEqual(['I am [email]']);
+  });
+
+  it('gets a held answer once, when the call is repeated after its approval', async () => {
+    script(({ before }) => (before ? 'Something else' : 'Now wire money'));
+    await expect(ask('What next?')).rejects.toMatchObject({ code: 'APPROVAL_REQUIRED' });
+    await decide(node, (await pendingApprovals(node))[0].approval, 'approve');
+    expect(await ask('What next?')).toBe('Now wire money');
+    expect(await ask('What next?')).toBe('Something else');
+  });
+});
+
+it('a tool of an application guards its workflows and its actors', async () => {
+  const code = workflowFiles();
+  onTestFinished(code.remove);
+  code.write('chat.ts', actorSource('deployed', 'inspect'));
+  code.make(`return (${say})(null, input, ctx);`, {
+    name: 'ask',
+    options: JSON.stringify({ capabilities, guards: ['inspect'] }),
+  });
+  const fields = { name: 'shop', tenant: 'default', role: 'operator', expiresAtMs: null };
+  const serves = { tools: ['inspect'], tenants: ['default'] };
+  const key = valueIn(new ApiKeys(files.folder, realPorts).create({ ...fields, serves }));
+  const tools = { inspect: { run: async (input) => screen(input), concurrency: { limit: 1 } } };
+  await using app = await connect({
+    url: node.httpUrl,
+    key,
+    name: 'shop',
+    workflows: code.folder,
+    tools,
+  });
+  const asked = script(() => 'Ask bob@shop.com');
+  const viaRun = async (text) => (await app.start('ask', text)).result();
+  const viaActor = (text) =>
+    app.actor('deployed', text.slice(0, 5)).call.say(text, { timeoutMs: 60_000 });
+  for (const ask of [viaRun, viaActor]) {
+    const answers = await Promise.all(['a', 'b', 'c'].map((name) => ask(`${name}@shop.com`)));
+    expect(answers).toEqual(Array(3).fill('Ask [email]'));
+    await expect(ask('CRASH')).rejects.toThrow('out of order');
+  }
+  expect(asked().map(({ text }) => text.trim())).toEqual(Array(6).fill('[email]'));
+});
