@@ -34,7 +34,7 @@ beforeAll(async () => {
   v2 = await replica('acme', 'v2');
   const [{ versions = [] } = {}] = valueIn(await node.deployments.list('acme'));
   [second = '', first = ''] = versions.map(({ version }) => `shop@${version}`);
-}, 60_000);
+});
 
 afterAll(async () => {
   await Promise.all([v1?.close(), v2?.close()]);
