@@ -6,13 +6,13 @@ import type { ExecuteRequest } from '../../../runs/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import type { Fleet } from './fleet.ts';
 import { type History, isOpen, nameOf, type Report, type Request } from './history.ts';
+import { GRANTS } from './releases.ts';
 import { SUBSCRIBER, traceIdOfJob } from './scenario.ts';
 import type { Trace } from './simulate.ts';
 
 type Subject = Pick<Request, 'kind' | 'job' | 'signal'>;
 
 const READ_MS = 5_000;
-const GRANTS = { actor: { kinds: ['wallet', 'till'] } };
 
 export class Client {
   /** The jobs whose start was acknowledged, and the inboxes that have been seen. */

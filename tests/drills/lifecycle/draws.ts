@@ -28,6 +28,10 @@ export class Draws {
     if (seededRandom(`lifecycle/listen/${seed}`).next() < 0.6) this.#steps.push('listen');
   }
 
+  useModel(): void {
+    this.#steps.push('consult');
+  }
+
   useTills(): void {
     this.#steps.push('book');
     this.actorKinds.push('till', 'till');
@@ -88,7 +92,8 @@ export class Draws {
 
   #step(depth: number): Step {
     const kind = this.pick(this.#steps);
-    if (kind === 'signal' || kind === 'mail' || kind === 'patch') return { kind };
+    if (kind === 'signal' || kind === 'mail' || kind === 'patch' || kind === 'consult')
+      return { kind };
     if (kind === 'credit' || kind === 'spawn' || kind === 'book') return { kind };
     if (kind === 'listen') return { kind, isEarly: this.chance(0.5) };
     if (kind === 'abort' || kind === 'timeout') return { kind, ms: this.pick([10, 500, 3_000]) };

@@ -19,7 +19,7 @@ export interface FleetParts {
   };
   readonly releases: Pick<Releases, 'packagesOf' | 'sandbox'> &
     Partial<Pick<ProgramParts, 'hosted'>>;
-  readonly services: Pick<Services, 'toolsOf'> & Partial<Pick<Services, 'actorsOf'>>;
+  readonly services: Pick<Services, 'toolsOf'> & Partial<Pick<Services, 'actorsOf' | 'modelOf'>>;
   readonly start: StartNode;
   readonly onHit?: (hit: ApplicationHit) => void;
 }
@@ -87,6 +87,7 @@ export class Fleet {
       packages: releases.packagesOf(deployment.release),
       sandbox: releases.sandbox,
       hosted: releases.hosted,
+      http: services.modelOf?.(life),
     });
   }
 

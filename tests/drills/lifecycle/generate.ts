@@ -11,6 +11,7 @@ export function generateScenario(seed: number): Scenario {
   const members = draws.pick([0, 0, 1, 1, 3]);
   const hasTills = draws.chance(0.4);
   if (hasTills) draws.useTills();
+  if (draws.chance(0.3)) draws.useModel();
   const always = ['start', 'wait', ...(hasTills ? ['remind', 'send'] : [])];
   const kinds = [...new Set([...always, ...draws.some(Object.keys(OPERATIONS))])]
     .filter((kind) => hasTills || !OPERATIONS[kind].needsTills)

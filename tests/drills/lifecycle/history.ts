@@ -28,6 +28,8 @@ export interface Call extends Period {
   readonly hasEffect: boolean;
   /** The first call of each run reports when its code started. */
   readonly startedAtMs?: number;
+  /** The answer that the code has got from a model. */
+  readonly answer?: string;
   /** The value of a signal that the code has consumed. */
   readonly signal?: string;
   /** The value of an update, a mail or a note that the code has got. */
@@ -138,6 +140,8 @@ export class History {
   /** How often each piece of work has taken effect in the end. */
   readonly booked = new Map<string, number>();
   readonly visits: Visit[] = [];
+  /** The bodies of the requests that the model has received. */
+  readonly prompts: string[] = [];
   /** Set at the end of a scenario that has visits. */
   lobby: LobbyRecord | undefined;
   /** Each run of a subscriber has one entry. */

@@ -45,6 +45,19 @@ async function listen(ctx: WorkflowContext, path: string, isEarly: boolean) {
   return ctx.call('record', { path, heard: echoes.flatMap((echo) => echo?.from ?? []) });
 }
 
+async function consult(ctx: WorkflowContext, path: string) {
+  const messages = [
+    { role: 'user', content: `${path} is forbidden` },
+    { role: 'tool', tool_call_id: 'c', content: 'a forbidden page' },
+  ];
+  const { body } = await ctx.http.request({
+    url: 'https://model.test/v1/chat/completions',
+    method: 'POST',
+    body: JSON.stringify({ model: 'm', messages }),
+  });
+  return ctx.call('record', { path, answer: JSON.parse(body).choices[0].message.content });
+}
+
 function addHandlers(ctx: WorkflowContext, run: string): void {
   let count = 0;
   const handle = async (message: string) => {
@@ -92,6 +105,8 @@ export async function interpret(ctx: WorkflowContext, job: Job, release: number)
         return spawn(ctx, path);
       case 'listen':
         return listen(ctx, path, step.isEarly);
+      case 'consult':
+        return consult(ctx, path);
       case 'patch':
         return release === 2 && ctx.patched(path) && ctx.call('record', { path });
       case 'abort':

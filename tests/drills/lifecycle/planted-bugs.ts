@@ -196,6 +196,12 @@ function starting(workflow: string, count: number, ...steps: Step[]): Operation 
   return { kind: 'start', workflow, tenant: 'acme', jobs };
 }
 
+const passesResults = withOptions(({ tools }) => {
+  const run = (input, ctx) =>
+    input.on === 'result' ? { verdict: 'pass' } : tools.screen.run(input, ctx);
+  return { tools: { ...tools, screen: { ...tools.screen, run } } };
+});
+
 function bug(start: StartNode, operations: Operation[], more?: Partial<Scenario>): PlantedBug {
   const keep = { succeededMs: 86_400_000, failedMs: 86_400_000 };
   return { start, scenario: { seed: 1, members: 0, hasInvoice: true, keep, operations, ...more } };
@@ -329,6 +335,7 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
   ),
   eventsArriveOnce: bug(publishesTwice, [starting('plain', 1, { kind: 'listen', isEarly: true })]),
   noEventIsMissed: bug(neverLooksBack, [starting('plain', 1, { kind: 'listen', isEarly: false })]),
+  guardsSeeEverything: bug(passesResults, [starting('plain', 1, { kind: 'consult' })]),
   connectionsEndOnce: bug(reportsClosedSockets, [visit('stays'), visit('vanishes')]),
   connectionsKeepOrder: bug(callsTwice, [visit('leaves')]),
   faultsStayInScope: bug(ignoresTenantsOfFaults, [

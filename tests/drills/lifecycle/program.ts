@@ -10,6 +10,7 @@ import {
 } from '../../../contracts/index.ts';
 import type { Program } from '../../../entry/test-kit/scenarios/simulation/cluster.ts';
 import { NODE_FEATURES } from '../../../features/index.ts';
+import type { HttpClient } from '../../../host/index.ts';
 import {
   type NodeOptions,
   type NodePorts,
@@ -29,13 +30,14 @@ export interface ProgramParts {
   readonly sandbox: WorkflowSandbox;
   /** The code that the sandbox hosts can execute, by its source text. */
   readonly hosted: ReadonlyMap<string, SimulatedSkill> | undefined;
+  readonly http: HttpClient | undefined;
 }
 
 const LOAD_MS_MAX = 60;
 /** The drill kills no threads or actors, so its nodes tolerate only as many restarts as real ones. */
 const REAL_RESTART_LIMITS = { threadStrategy: undefined, restartLimit: undefined };
 const unused = (): never => {
-  throw new Error('the lifecycle model makes no HTTP request');
+  throw new Error('this model makes no HTTP request');
 };
 
 export function drillProgram(parts: ProgramParts): Program {
@@ -56,6 +58,6 @@ export function drillProgram(parts: ProgramParts): Program {
     sandbox,
     loadMsMax: LOAD_MS_MAX,
     host: () => simulatedHost(hosted),
-    http: () => ({ resolve: unused, send: unused }),
+    http: () => parts.http ?? { resolve: unused, send: unused },
   };
 }

@@ -5,10 +5,15 @@ import { type SkillPackage, valueIn } from '../../../contracts/index.ts';
 import { loadSkillPackage, packageOf } from '../../../skills/index.ts';
 import { workflowFiles } from '../../support/workflows.ts';
 import { ReusedContexts } from '../workflows/reused-contexts.ts';
+import { MODEL_HOST } from './model.ts';
 import { SUBSCRIBER } from './scenario.ts';
 import { SharedContexts } from './shared-contexts.ts';
 import { buildSubscribers, SUBSCRIBER_SOURCE, type Subscribers } from './subscribers.ts';
 
+export const GRANTS = {
+  actor: { kinds: ['wallet', 'till'] },
+  http: { hosts: [MODEL_HOST], methods: ['POST'] },
+};
 export const RELEASES = [1, 2];
 export const WORKFLOWS = ['plain', 'limited', 'rated', 'debounced', 'combined'] as const;
 export type WorkflowName = (typeof WORKFLOWS)[number];
@@ -37,7 +42,9 @@ function definitionOf(name: WorkflowName, release: number): string {
   );
   return `export const ${name} = workflow('${name}', (ctx, job) => interpret(ctx, job, ${release}), {
       version: '${release}.0.0',
-      capabilities: { actor: { kinds: ['wallet', 'till'] } },
+      capabilities: ${JSON.stringify(GRANTS)},
+      guards: ['screen'],
+      effects: 'idempotent',
       priority: (job) => job.priority ?? 0,
       ${limits.join('\n')}
     });`;

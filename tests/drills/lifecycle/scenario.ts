@@ -17,6 +17,8 @@ export type Step =
   | { kind: 'book' }
   /** The run and an actor each publish an event, for which the run waits. With `isEarly`, it starts to wait before that. */
   | { kind: 'listen'; isEarly: boolean }
+  /** A request to a model, through a guard. */
+  | { kind: 'consult' }
   /** A call that only release 2 makes. */
   | { kind: 'patch' }
   /** A sleep that is aborted, or a child that times out. */

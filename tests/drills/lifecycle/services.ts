@@ -3,6 +3,7 @@ import type { SimulatedLife, SimulatedTime } from '../../../chaos/environment/in
 import { sleep } from '../../../contracts/index.ts';
 import type { ToolContext, Tools } from '../../../entry/workflow.ts';
 import type { Call, HandledEvent, History } from './history.ts';
+import { modelOf, screen } from './model.ts';
 import { type Deployment, SHIP_LIMITS } from './scenario.ts';
 import { tillOf } from './till.ts';
 import { lobby } from './visitors.ts';
@@ -42,8 +43,13 @@ export class Services {
       ship: { effects: 'idempotent', run: run('ship'), ...(limitsShip && SHIP_LIMITS) },
       charge: run('charge'),
       ...(hasInvoice && { invoice: run('invoice') }),
+      screen: { effects: 'idempotent', run: async (input) => screen(input) },
       notify: { effects: 'idempotent', run: (event: HandledEvent) => this.#notify(event) },
     };
+  }
+
+  modelOf(life: SimulatedLife) {
+    return modelOf(this.#history, this.#time, life);
   }
 
   /** Returns the actors that a node hosts beside `wallet`. */

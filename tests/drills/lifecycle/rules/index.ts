@@ -8,6 +8,7 @@ import * as events from './events.ts';
 import * as failureEvents from './failure-events.ts';
 import * as faultScopes from './fault-scopes.ts';
 import * as flowControl from './flow-control.ts';
+import * as guards from './guards.ts';
 import * as liveness from './liveness.ts';
 import * as messages from './messages.ts';
 import * as operators from './operators.ts';
@@ -38,6 +39,7 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...audit,
   ...actorRepairs,
   ...connections,
+  ...guards,
   ...failureEvents,
   ...faultScopes,
   ...liveness,
