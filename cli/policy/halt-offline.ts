@@ -33,9 +33,9 @@ const UNRESPONSIVE_REASON =
 const LIVENESS_MS = 500;
 
 /**
- * Sends the order directly to each node of a data directory, bypassing the supervisor. An
- * unresponsive node is not waited for, because its threads read the order from disk. Fails like
- * `orderWithoutNode` if no node got the order.
+ * Sends the order directly to each node of a data directory, bypassing the supervisor. A node that does not
+ * respond at once gets it on disk, where its threads read it. It may only be busy, so it still has `timeoutMs`
+ * to acknowledge. Fails like `orderWithoutNode` if no node got the order.
  */
 export async function orderToEach(
   dataDir: string,
@@ -53,10 +53,11 @@ export async function orderToEach(
       id === undefined ? request : { ...request, scope: { kind: 'node', name: id } as const };
     const client = new ControlClient(each);
     const sign = await withTimeout(client.get(ALIVE_PATH), LIVENESS_MS);
-    const asked =
-      sign !== 'late' && sign.ok && client.post<HaltAnswer>('/v1/halts', { ...order, timeoutMs });
-    const answer = asked && (await withTimeout(asked, timeoutMs));
-    return answer && answer !== 'late' && answer.ok ? answer : orderWithoutNode(each, order);
+    if (sign !== 'late' && !sign.ok) return orderWithoutNode(each, order);
+    const written = sign === 'late' ? await orderWithoutNode(each, order) : undefined;
+    const asked = client.post<HaltAnswer>('/v1/halts', { ...order, timeoutMs });
+    const answer = await withTimeout(asked, timeoutMs);
+    return answer !== 'late' && answer.ok ? answer : (written ?? orderWithoutNode(each, order));
   };
   const wanted = [named, ofGroup, [own]].find((each) => each.length > 0) ?? [];
   const answers = await Promise.all(wanted.map(give));

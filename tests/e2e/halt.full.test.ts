@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { afterAll, expect, it } from 'vitest';
 import type { NodeSnapshot } from '../../api/control/group-queries.ts';
 import { ControlClient } from '../../api/index.ts';
+import { activeOrdersOnDisk } from '../../cli/policy/halt-offline.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import { busySkill } from '../support/busy-skills.ts';
 import { dataDir, finished, skein, startSkein } from '../support/skein-command.ts';
@@ -98,4 +99,17 @@ it('reaches a hung node through its data directory, prints FAILED, and can be re
   const released = await halt('--release', 'all', '--timeout', '60s');
   expect(released).toMatchObject({ code: 0, said: { orders: { length: 3 } } });
   expect(JSON.parse((await hello()).stdout)).toMatchObject({ ok: true });
+});
+
+it('waits for the acknowledgement of a slow node, which has the order on its disk meanwhile', async () => {
+  node?.kill('SIGSTOP');
+  const slow = skein(['halt', '--local', '--tenant', 'acme', '--timeout', '60s'], data.path);
+  await until('the order is on disk', () => activeOrdersOnDisk(data.path).length === 1).finally(
+    () => node?.kill('SIGCONT'),
+  );
+  expect(await slow).toMatchObject({ code: 0, stdout: expect.not.stringContaining('FAILED') });
+  expect(await halt('--release', 'all', '--timeout', '60s')).toMatchObject({
+    code: 0,
+    said: { orders: { length: 1 } },
+  });
 });
