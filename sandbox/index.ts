@@ -144,17 +144,15 @@ export {
   type SkillPolicy,
 } from './policy/policy-agent.ts';
 export {
-  type ActionFacts,
-  type AuditFact,
   grantedRequest,
   guardedAction,
   guardedCall,
   guardedToolCall,
-  type RunPolicy,
   toolCallRequest,
   WHOLE_RUN,
   withinDecision,
 } from './policy/policy-check.ts';
+export type { ActionFacts, AuditFact, RunPolicy } from './policy/policy-context.ts';
 export { type CheckedPolicies, checkPolicies } from './policy/policy-file.ts';
 export { grantsPolicy } from './policy/policy-for-tests.ts';
 export {

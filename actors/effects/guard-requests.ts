@@ -13,6 +13,7 @@ import {
 import type { AskResult } from '../../kernel/index.ts';
 import type { GuardLink, GuardRecord } from '../../sandbox/index.ts';
 
+/** A call of one method of a `GuardLink`. */
 export type GuardRequest =
   | { readonly kind: 'ask'; readonly guard: ActiveGuard; readonly input: GuardInput }
   | { readonly kind: 'recall'; readonly keys: readonly string[] }
@@ -33,6 +34,7 @@ export interface GuardedCaller {
 /** Longer than a guard may take, so that the guard's own timeout is the one that is reported. */
 export const GUARD_ASK = { timeoutMs: 3 * LIMITS.guardMs };
 
+/** Never rejects. */
 export function serveGuardRequest(link: GuardLink, request: GuardRequest): Promise<unknown> {
   if (request.kind === 'ask') return link.ask(request.guard, request.input);
   return request.kind === 'recall' ? link.recall(request.keys) : link.record(request.record);

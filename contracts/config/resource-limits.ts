@@ -4,7 +4,7 @@
  * grants are intersected.
  */
 import Type, { type Static } from 'typebox';
-import { GuardsSchema } from '../skills/guards.ts';
+import { GuardsSchema } from '../skills/guard-schema.ts';
 import { HostSchema, HTTP_LIMITS, ResourceSchema } from '../skills/manifest.ts';
 
 /** The schema of the capabilities that can be granted to skills. */

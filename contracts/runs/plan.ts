@@ -7,7 +7,7 @@ import Type, { type Static } from 'typebox';
 import { GrantSchema } from '../config/resource-limits.ts';
 import { LABEL } from '../config/settings.ts';
 import { LIMITS } from '../limits.ts';
-import { GuardsSchema } from '../skills/guards.ts';
+import { GuardsSchema } from '../skills/guard-schema.ts';
 import { closed } from '../validation/check.ts';
 import { BudgetSchema, SPENDING } from './budget.ts';
 import { CALLER_ID_LENGTH_MAX } from './caller-id.ts';

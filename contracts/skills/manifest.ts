@@ -11,7 +11,7 @@ import type { PackageDeployment } from '../tenants/deployment.ts';
 import { EVENT_NAME } from '../tenants/triggers.ts';
 import { AuthorSchema } from '../validation/author-schema.ts';
 import { closed } from '../validation/check.ts';
-import { GuardsSchema } from './guards.ts';
+import { GuardsSchema } from './guard-schema.ts';
 
 /** A host with an optional port, without a scheme or path. */
 export const HostSchema = Type.String({

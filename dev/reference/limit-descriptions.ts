@@ -153,6 +153,7 @@ export const DESCRIBED_LIMITS: Readonly<
     ],
     tools: ['Tools of a step', 'PLAN_INVALID'],
     turns: ['The largest `turns` of a step', 'PLAN_INVALID'],
+    guardMs: ['The decision of a guard', 'GUARD_BLOCKED'],
     callsOfTurn: ['Tool calls in one turn', 'SKILL_OUTPUT_INVALID'],
     modelTools: ['Tools in one request to a model', 'HOST_CALL_INVALID'],
     retryAttempts: ['Attempts in the retry policy of a plan', 'PLAN_INVALID'],

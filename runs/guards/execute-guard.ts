@@ -14,29 +14,17 @@ import {
   type Result,
   type SkillPackage,
   success,
-  type TraceContext,
 } from '../../contracts/index.ts';
-import type { ActorSystem, RefOf } from '../../kernel/index.ts';
+import type { RefOf } from '../../kernel/index.ts';
 import type { GuardReply } from '../../sandbox/index.ts';
-import type { RunArgs } from '../engine/run/run-args.ts';
 import { isLost } from '../history/run-record.ts';
 import { codeOf } from '../workflow/definition.ts';
-import { refuseUnoffered, type ToolCaller } from '../workflow/uploaded-tools.ts';
+import { refuseUnoffered } from '../workflow/uploaded-tools.ts';
+import type { GuardCall } from './guard-call.ts';
 import { toolGuardOf } from './tool-guards.ts';
 
-/** One call of a guard, with what it takes from the guarded call. */
-export interface GuardCall extends ToolCaller, Pick<RunArgs, 'pool' | 'correlationId'> {
-  readonly system: ActorSystem;
-  readonly lookup: Pick<RunArgs['lookup'], 'registry' | 'findElsewhere'>;
-  /** Identifies this call of the guard. */
-  readonly task: string;
-  readonly trace: TraceContext | undefined;
-  /** The budget that a skill's requests and model calls are charged to. */
-  readonly purse?: Invocation['purse'];
-}
-
 /** Never rejects. */
-export async function callGuard(
+export async function executeGuard(
   guard: ActiveGuard,
   input: GuardInput,
   call: GuardCall,

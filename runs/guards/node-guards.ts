@@ -14,7 +14,8 @@ import {
 } from '../../contracts/index.ts';
 import type { GuardLink } from '../../sandbox/index.ts';
 import { workflowPlan } from '../workflow/definition.ts';
-import { callGuard, type GuardCall } from './guard-calls.ts';
+import { executeGuard } from './execute-guard.ts';
+import type { GuardCall } from './guard-call.ts';
 
 export interface NodeGuardsParts
   extends Pick<GuardCall, 'system' | 'pool' | 'workflows' | 'lookup' | 'offersOf'> {
@@ -35,6 +36,7 @@ const ENTRY_BYTES = 200;
 /** The key under which a turn's package stands in for the code of a run. */
 const CODE = ' ';
 
+/** Gives each such call the link to its guards. */
 export class NodeGuards {
   readonly #parts: NodeGuardsParts;
   /** The oldest comes first. */
@@ -55,7 +57,7 @@ export class NodeGuards {
       return memo && memo.untilMs > clock.monotonicMs() ? JSON.parse(memo.json) : null;
     };
     return {
-      ask: (guard, input) => callGuard(guard, input, this.#callOf(caller, trace)),
+      ask: (guard, input) => executeGuard(guard, input, this.#callOf(caller, trace)),
       recall: async (keys) => success(keys.map(read)),
       record: async ({ decisions, memos = {} }) => {
         const isApproved = decisions.some(({ verdict }) => verdict === 'approved');

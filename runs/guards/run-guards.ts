@@ -12,7 +12,7 @@ import type { GuardRecord, GuardReply } from '../../sandbox/index.ts';
 import { termsNow } from '../engine/run/run-args.ts';
 import { RUN_STOPPED, type RunContext } from '../engine/run/run-context.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
-import { callGuard } from './guard-calls.ts';
+import { executeGuard } from './execute-guard.ts';
 
 interface GuardedRun extends RunContext {
   turn(decide: () => void): void;
@@ -54,7 +54,7 @@ async function ask(
   const { step, call, attempt } = place;
   const id = `guard-${Buffer.from(system.random.bytes(ID_BYTES)).toString('hex')}`;
   const spender = `${step}/${call}/${attempt}/${id}`;
-  const reply = await callGuard(guard, input, {
+  const reply = await executeGuard(guard, input, {
     ...args,
     system,
     terms: termsNow(args),

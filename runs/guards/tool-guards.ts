@@ -21,7 +21,7 @@ import type { Slot, WantedTool } from '../tools/replica-slots.ts';
 import { codeOf } from '../workflow/definition.ts';
 import { withPermit } from '../workflow/permitted-tool.ts';
 import { refuseConnectedTool, refuseEmbeddedTool } from '../workflow/uploaded-tools.ts';
-import type { GuardCall } from './guard-calls.ts';
+import type { GuardCall } from './guard-call.ts';
 
 /** How long a guard waits for its turn. The guarded call is then delayed as in an outage. */
 const WAIT_MS = 20_000;

@@ -17,7 +17,7 @@ import {
   success,
   type TraceContext,
 } from '../../contracts/index.ts';
-import type { RelatedDefinition, RunDefinition } from '../engine/run/run-args.ts';
+import type { RelatedDefinition, RunDefinition } from '../engine/start/run-definition.ts';
 
 /** The run that started a child workflow, and the number of its ancestors. */
 export const PARENT_LABEL = 'skein/parent';

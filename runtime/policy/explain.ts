@@ -103,8 +103,8 @@ async function explainPast(
   if (!record) return failure('DECISION_NOT_FOUND', { decision: id });
   const { inForce } = rules;
   // The grants of a finished run are not kept, so without a policy file the decision is reported as
-  // it was made.
-  if (inForce.kind !== 'file') {
+  // it was made. So is that of a guard, which no policy has made.
+  if (inForce.kind !== 'file' || record.request.resource.type === 'Guard') {
     const { allowed, risk, determining, reasons, policyHash } = record;
     const made = { id, allowed, risk, determining, reasons, policyHash, cached: false };
     const lines = determining.map((each) => lineOf({ id: each, text: '', effect: 'permit' }));

@@ -29,6 +29,7 @@ export interface GuardReply {
 /** What later calls need in order not to ask the guards or the model again, by key. Null deletes a key. */
 export type GuardMemos = Readonly<Record<string, Json>>;
 
+/** What the guards have decided on one text or one answer. */
 export interface GuardRecord {
   readonly decisions: readonly GuardDecision[];
   readonly memos?: GuardMemos;

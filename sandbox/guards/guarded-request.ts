@@ -22,11 +22,12 @@ export interface ModelRequest {
 
 type Answered = Extract<HttpReply, { readonly kind: 'answered' }>;
 
-const READABLE_PATH = /\/(chat\/completions|responses|messages)\/?$/;
+const READABLE_PATH = /\/(chat\/completions|responses|messages|messages\/count_tokens)$/;
+/** The APIs that continue a plain text. */
+const TEXT_PATH = /\/(completions?|complete|generate)$/;
 /** The APIs of Gemini, Vertex AI and Bedrock, which name the model in the path. */
 const NAMED_IN_PATH =
   /\/models?\/([^/]+?)(?::(?:stream)?(?:generateContent|rawPredict)|\/(?:converse|invoke)[\w-]*)$/i;
-const CONVERSATION_FIELDS = ['messages', 'prompt', 'contents'];
 
 function jsonOf(content: string | Uint8Array | undefined): Fields | undefined {
   try {
@@ -44,19 +45,20 @@ function jsonOf(content: string | Uint8Array | undefined): Fields | undefined {
 
 /** Returns undefined for a request that does not go to a language model. */
 export function modelRequestOf(request: GuestRequest): ModelRequest | undefined {
-  const body = jsonOf(bodyOf(request));
-  if (!body) return undefined;
-  const path = URL.parse(request.url)?.pathname ?? '';
+  if (request.body === undefined) return undefined;
+  const path = (URL.parse(request.url)?.pathname ?? '').replace(/%3a/gi, ':').replace(/\/+$/, '');
+  const body = jsonOf(bodyOf(request)) ?? {};
   const named = typeof body.model === 'string' ? body.model : undefined;
-  const isChat = path.includes('/chat/') && 'messages' in body;
-  const hasConversation = 'messages' in body || 'input' in body;
-  if (READABLE_PATH.test(path) && hasConversation && (named !== undefined || isChat))
-    return { model: named ?? '', body };
-  const model = NAMED_IN_PATH.exec(decodeURIComponent(path.replace(/%(?![\da-f]{2})/gi, '')))?.[1];
-  const isOther = named !== undefined && CONVERSATION_FIELDS.some((name) => name in body);
-  return model !== undefined || isOther
-    ? { model: model ?? named ?? '', body: undefined }
-    : undefined;
+  const model = named ?? NAMED_IN_PATH.exec(path)?.[1];
+  // Azure names its model in the path.
+  if (model === undefined && !path.endsWith('/chat/completions')) return undefined;
+  const hasConversation = 'messages' in body || 'input' in body || 'prompt' in body;
+  // The answer to a background request is fetched later, by a request that looks like any other.
+  if (READABLE_PATH.test(path) && hasConversation && body.background !== true)
+    return { model: model ?? '', body };
+  const isOther =
+    named === undefined || 'messages' in body || READABLE_PATH.test(path) || TEXT_PATH.test(path);
+  return isOther ? { model: model ?? '', body: undefined } : undefined;
 }
 
 /** Returns the request as the guards have left it. */

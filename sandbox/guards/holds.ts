@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { failure, type Json, type Result } from '../../contracts/index.ts';
 import type { CapabilityCall } from '../capabilities/capability.ts';
-import type { PolicyCheckContext } from '../policy/policy-check.ts';
+import type { PolicyCheckContext } from '../policy/policy-context.ts';
 import {
   actionHash,
   type Decision,

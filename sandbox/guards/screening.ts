@@ -36,7 +36,7 @@ interface HeldAnswer<Answer> {
 /** It omits the guard's reason, which may quote the result. */
 const WITHHELD = 'This result was withheld by a guard.';
 const UNREADABLE =
-  "guards read only OpenAI's chat completions and responses, and Anthropic's messages; use the provider's OpenAI-compatible endpoint";
+  "guards read only OpenAI's chat completions and foreground responses, and Anthropic's messages; use the provider's OpenAI-compatible endpoint";
 const SUBJECTS_AT_ONCE = 8;
 
 export class Screening {

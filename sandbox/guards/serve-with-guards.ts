@@ -1,11 +1,11 @@
-/** Serves a host call that has guards. Only the calls that reach a language model are affected. */
-import { type CapabilityGrants, type Json, type Result, success } from '../../contracts/index.ts';
-import { type CapabilityCall, type HostEffects, serveCall } from '../capabilities/dispatch.ts';
+/** Puts the guards of a host call around it, if it reaches a language model. */
+import { type Json, type Result, success } from '../../contracts/index.ts';
+import type { CapabilityCall, HostEffects } from '../capabilities/dispatch.ts';
 import type { GuestRequest } from '../capabilities/http-request.ts';
-import type { PolicyCheckContext } from '../policy/policy-check.ts';
+import type { PolicyCheckContext } from '../policy/policy-context.ts';
 import { printable } from '../printable.ts';
 import { redactor } from '../secrets/redact.ts';
-import type { CallGuards, GuardLink } from './guard-link.ts';
+import type { GuardLink } from './guard-link.ts';
 import { guardedCompletion } from './guarded-completion.ts';
 import { modelRequestOf, screenedRequest, screeningClient } from './guarded-request.ts';
 import { Screening } from './screening.ts';
@@ -13,66 +13,56 @@ import type { Fields } from './wire-parts.ts';
 
 const MODEL_LENGTH_MAX = 200;
 
-type Context = PolicyCheckContext & { readonly guards: CallGuards };
+/** A call that its capability and the policy have accepted. */
+interface Accepted {
+  readonly call: CapabilityCall;
+  readonly effects: HostEffects;
+  readonly context: PolicyCheckContext;
+}
 
-/** Takes a call that `refuseCall` has accepted. Fails as `serveCall` does, with GUARD_BLOCKED or with APPROVAL_*. */
-export async function serveWithGuards(
-  call: CapabilityCall,
-  grants: CapabilityGrants,
-  effects: HostEffects,
-  context: Context,
-): Promise<Result<Json>> {
+type Serve = (call: CapabilityCall, effects: HostEffects) => Promise<Result<Json>>;
+
+/** Fails as `serve` does, with GUARD_BLOCKED or with APPROVAL_*. */
+export function serveWithGuards(accepted: Accepted, serve: Serve): Promise<Result<Json>> {
+  const { call, effects, context } = accepted;
+  const { guards } = context;
+  if (!guards) return serve(call, effects);
+  const screeningOf = (model: string): Screening =>
+    new Screening(guards.declared, withoutSecrets(guards.link, effects), {
+      call,
+      context,
+      model: printable(model, MODEL_LENGTH_MAX),
+    });
   const { llm } = effects;
   if (call.name === 'llm.complete' && llm) {
     const complete: typeof llm.complete = (asked) =>
-      guardedCompletion(
-        asked,
-        llm,
-        screeningOf(asked.model, call, effects, context),
-        context.guards.stream,
-      );
-    return serveCall(call, grants, { ...effects, llm: { ...llm, complete } });
+      guardedCompletion(asked, llm, screeningOf(asked.model), guards.stream);
+    return serve(call, { ...effects, llm: { ...llm, complete } });
   }
   const found =
     call.name === 'http.request' ? modelRequestOf(call.args[0] as GuestRequest) : undefined;
-  if (!found) return serveCall(call, grants, effects);
-  const screening = screeningOf(found.model, call, effects, context);
+  if (!found) return serve(call, effects);
+  const screening = screeningOf(found.model);
   const served = found.body
-    ? await serveRequest(found.body, screening, { call, grants, effects })
-    : await screening.refuseUnreadable('prompt');
-  return call.fetch && !call.live?.hasBegun ? asResponse(served) : served;
-}
-
-function screeningOf(
-  model: string,
-  call: CapabilityCall,
-  effects: HostEffects,
-  context: Context,
-): Screening {
-  const { declared, link } = context.guards;
-  const exchange = { call, context, model: printable(model, MODEL_LENGTH_MAX) };
-  return new Screening(declared, withoutSecrets(link, effects), exchange);
+    ? serveRequest(found.body, screening, accepted, serve)
+    : screening.refuseUnreadable('prompt');
+  return served.then((result) =>
+    call.fetch && !call.live?.hasBegun ? asResponse(result) : result,
+  );
 }
 
 async function serveRequest(
   body: Fields,
   screening: Screening,
-  {
-    call,
-    grants,
-    effects,
-  }: {
-    readonly call: CapabilityCall;
-    readonly grants: CapabilityGrants;
-    readonly effects: HostEffects;
-  },
+  { call, effects }: Accepted,
+  serve: Serve,
 ): Promise<Result<Json>> {
   const screened = await screenedRequest(call.args[0] as GuestRequest, body, screening);
   if (!screened.ok) return screened;
   const request = screened.value;
   const http =
     effects.http && screeningClient(effects.http, screening, [request.url, request.body ?? '']);
-  return serveCall({ ...call, args: [request as Json] }, grants, { ...effects, http });
+  return serve({ ...call, args: [request as Json] }, { ...effects, http });
 }
 
 /** An SDK repeats a `fetch` that rejects, but not one that the provider's own content filter answers with 400. */

@@ -1,7 +1,7 @@
 import { type ActorContext, defineActor, keptAcrossRestarts } from '../../kernel/index.ts';
 import type { ApprovalEvent, Vote } from './approval.ts';
 import { ApprovalStore, type ApprovalStoreParts } from './approval-store.ts';
-import type { ActionFacts } from './policy-check.ts';
+import type { ActionFacts } from './policy-context.ts';
 
 /** Serves a node's approvals to its threads, runs and approvers. */
 export const approvalActor = defineActor({

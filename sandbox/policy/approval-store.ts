@@ -34,7 +34,7 @@ import {
   validateVote,
 } from './approval.ts';
 import { listedApprovals, PER_NODE_MAX, whyTooMany } from './pending-approval-limits.ts';
-import type { ActionFacts } from './policy-check.ts';
+import type { ActionFacts } from './policy-context.ts';
 
 export interface ApprovalStoreParts {
   /**

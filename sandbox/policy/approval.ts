@@ -16,7 +16,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { isSignedBy } from '../../transport/index.ts';
-import type { ActionFacts } from './policy-check.ts';
+import type { ActionFacts } from './policy-context.ts';
 import type { PolicyRequest } from './policy-request.ts';
 import type { Risk } from './risk.ts';
 

@@ -1,6 +1,6 @@
 /** The fields of the audit log's record of a decision, and their bounds. */
 import { printable } from '../printable.ts';
-import type { AuditFact } from './policy-check.ts';
+import type { AuditFact } from './policy-context.ts';
 import type { Decision, PolicyRequest } from './policy-request.ts';
 
 /**

@@ -6,7 +6,7 @@
  */
 
 import { type DecisionRecord, recordOf } from './audit-record.ts';
-import type { AuditFact } from './policy-check.ts';
+import type { AuditFact } from './policy-context.ts';
 
 export interface AuditBatch {
   readonly records: readonly DecisionRecord[];

@@ -1,6 +1,6 @@
 /** Bounds the approvals that wait, so that no requester floods the approvers or the node's memory. */
 import { type ApprovalFacts, type ApprovalState, requesterOf } from './approval.ts';
-import type { ActionFacts } from './policy-check.ts';
+import type { ActionFacts } from './policy-context.ts';
 
 export const PER_NODE_MAX = 10_000;
 const PER_TENANT_MAX = 1_000;

@@ -18,7 +18,7 @@ import { type AuditBatch, AuditWindow, WINDOW_MS } from './audit-window.ts';
 import { PolicyEngine } from './cedar-engine.ts';
 import { grantsSource } from './grant-policies.ts';
 import type { PolicyInForce, policyActor } from './policy-actor.ts';
-import type { ActionFacts, AuditFact, RunPolicy } from './policy-check.ts';
+import type { ActionFacts, AuditFact, RunPolicy } from './policy-context.ts';
 import { grantsPolicy } from './policy-for-tests.ts';
 import { type PolicyRequest, refusal, undecided } from './policy-request.ts';
 

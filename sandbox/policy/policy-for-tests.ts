@@ -2,7 +2,7 @@
 import type { CapabilityGrants } from '../../contracts/index.ts';
 import { PolicyEngine } from './cedar-engine.ts';
 import { grantsSource } from './grant-policies.ts';
-import type { RunPolicy } from './policy-check.ts';
+import type { RunPolicy } from './policy-context.ts';
 
 let engine: PolicyEngine | undefined;
 

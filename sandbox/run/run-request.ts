@@ -16,7 +16,7 @@ import {
 import type { HostEffects } from '../capabilities/dispatch.ts';
 import type { PartSink } from '../capabilities/live-response.ts';
 import type { CallGuards } from '../guards/guard-link.ts';
-import type { RunPolicy } from '../policy/policy-check.ts';
+import type { RunPolicy } from '../policy/policy-context.ts';
 import type { HeldExecution } from './call-hold.ts';
 import type { CheckpointSink } from './checkpoints.ts';
 import type { EffectTape } from './effect-log.ts';

@@ -185,6 +185,7 @@ const STAGES: readonly Rule[] = [
     pattern: /'invoke'/,
     allowed: {
       'runs/engine/calls/attempt.ts': 'an attempt of a step',
+      'runs/guards/execute-guard.ts': 'a guard, under the contract of the call that it guards',
       'chaos/workloads/delegation.ts': 'the simulator, whose skills are built-in functions',
       'actors/delegation/delegator-actor.ts': 'passes the call to the local pool',
       'actors/delegation/delegate-actor.ts':

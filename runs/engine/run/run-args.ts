@@ -46,9 +46,9 @@ import { readsFiles } from '../plans/step-items.ts';
 import type { RunLease } from '../scheduling/run-resources.ts';
 import type { WorkCounter } from '../scheduling/work-counter.ts';
 import { type DeploymentLookup, withDeploymentLabel } from '../start/deployment-lookup.ts';
-import type { RunDefinition } from '../start/run-definition.ts';
+import type { RelatedDefinition, RunDefinition } from '../start/run-definition.ts';
 
-export type { RunDefinition };
+export type { RelatedDefinition, RunDefinition };
 
 /** The run that starts a child. */
 export interface Parent {
@@ -56,9 +56,6 @@ export interface Parent {
   /** It will await this child, and awaits no other. */
   readonly isOnlyAwaited: boolean;
 }
-
-/** A definition that still lacks the trace of its run. */
-export type RelatedDefinition = Omit<RunDefinition, 'correlationId'>;
 
 /** How a run reaches its children, its continuation and its parent. `RelatedRuns` implements it. */
 export interface RunRelations {

@@ -48,3 +48,6 @@ export interface RunDefinition {
 /** Returns whether a schedule has started the run. */
 export const isScheduled = ({ plan }: Pick<RunDefinition, 'plan'>): boolean =>
   plan.labels?.schedule !== undefined;
+
+/** A definition that still lacks the trace of its run. */
+export type RelatedDefinition = Omit<RunDefinition, 'correlationId'>;

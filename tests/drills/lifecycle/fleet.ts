@@ -74,6 +74,8 @@ export class Fleet {
   programOf({ id, life, ports }: NodeProcess): Program {
     const { history, releases, services, start } = this.#parts;
     const { keep, scheduledRunMs, limitsShip } = history.scenario;
+    // Only such a scenario declares guards, because some others run in a data format that has none.
+    const asksModel = JSON.stringify(history.scenario).includes('"consult"');
     const { deployment } = this.#replicaOf(id);
     history.deployedAtMs.getOrInsert(deployment.release, ports.clock.wallMs());
     return drillProgram({
@@ -84,7 +86,7 @@ export class Fleet {
         ...(scheduledRunMs && { schedules: schedulesOf(scheduledRunMs) }),
       },
       actors: [wallet, ...(services.actorsOf?.(life) ?? [])],
-      packages: releases.packagesOf(deployment.release),
+      packages: releases.packagesOf(deployment.release, asksModel),
       sandbox: releases.sandbox,
       hosted: releases.hosted,
       http: services.modelOf?.(life),

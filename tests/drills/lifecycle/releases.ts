@@ -43,7 +43,6 @@ function definitionOf(name: WorkflowName, release: number): string {
   return `export const ${name} = workflow('${name}', (ctx, job) => interpret(ctx, job, ${release}), {
       version: '${release}.0.0',
       capabilities: ${JSON.stringify(GRANTS)},
-      guards: ['screen'],
       effects: 'idempotent',
       priority: (job) => job.priority ?? 0,
       ${limits.join('\n')}
@@ -58,7 +57,8 @@ const sourceOf = (release: number): string => `
   export default plain;`;
 
 /** Returns the package that a workflow would have in a file of its own, without the source. */
-function packageFor(name: WorkflowName, { manifest }: SkillPackage): SkillPackage {
+function packageFor(name: WorkflowName, skill: SkillPackage, isGuarded: boolean): SkillPackage {
+  const manifest = { ...skill.manifest, ...(isGuarded && { guards: ['screen'] }) };
   const { flow: _, ...withoutFlow } = manifest.workflow;
   return packageOf(
     { ...manifest, name, workflow: name === 'plain' ? withoutFlow : manifest.workflow },
@@ -67,7 +67,7 @@ function packageFor(name: WorkflowName, { manifest }: SkillPackage): SkillPackag
 }
 
 export interface Releases {
-  readonly packagesOf: (release: number) => SkillPackage[];
+  readonly packagesOf: (release: number, isGuarded?: boolean) => SkillPackage[];
   readonly sandbox: WorkflowSandbox;
   readonly subscribers: Subscribers;
   /** Frees the contexts that an earlier scenario has left open. */
@@ -96,8 +96,8 @@ export async function buildReleases(): Promise<Releases> {
     files.remove();
   }
   return {
-    packagesOf: (release) =>
-      WORKFLOWS.map((name) => packageFor(name, built.get(`${release}.0.0`).skill)),
+    packagesOf: (release, isGuarded = false) =>
+      WORKFLOWS.map((name) => packageFor(name, built.get(`${release}.0.0`).skill, isGuarded)),
     sandbox: {
       open: (program) => {
         const { name, version } = program.skill.manifest;

@@ -72,6 +72,8 @@ describe('an agent in a plan', () => {
       attributes: { on: 'result', tool: 'read_page' },
     });
     expect(JSON.stringify(record)).not.toContain('injection');
+    const explained = await node.query({ kind: 'explain', decision: record.body.decision });
+    expect(valueIn(explained).needed).toEqual(['guard screen: block (result)']);
   });
 
   it('executes a held tool call after its approval, without asking the model or the approver again', async () => {

@@ -12,6 +12,9 @@ import {
 
 /** Imports that bypass a layer's index.ts, each for a reason. */
 const DIRECT_IMPORTS = new Set([
+  // The types of sandboxed code must not refer to those of Node.js.
+  'entry/types/actor-definition.ts > contracts/skills/guard-types.ts',
+  'entry/types/workflow-options.ts > contracts/skills/guard-types.ts',
   // The whole of host/ would load the thread pool into the sandbox host process.
   'sandbox/host-main.ts > host/clock.ts',
   'sandbox/host-main.ts > host/os/own-process.ts',

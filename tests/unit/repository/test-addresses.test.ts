@@ -12,6 +12,8 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
     'examples/recipes/call_gently/index.ts',
     'examples/recipes/read_pages/index.test.ts',
     'tests/conformance/streams.test.ts',
+    'tests/drills/lifecycle/interpreter.ts',
+    'tests/drills/lifecycle/model.ts',
     'tests/drills/workflows/interpreter.ts',
     'tests/integration/workflows/test-workflow.test.ts',
     'tests/security/host-calls.test.ts',

@@ -4,6 +4,8 @@ import { generateText, jsonSchema, streamText } from 'ai';
 import OpenAI from 'openai';
 import { describe, expect, it } from 'vitest';
 import { success } from '../../../../contracts/index.ts';
+import { serveCall } from '../../../../sandbox/capabilities/dispatch.ts';
+import { modelRequestOf } from '../../../../sandbox/guards/guarded-request.ts';
 import { serveWithGuards } from '../../../../sandbox/guards/serve-with-guards.ts';
 import { INJECTION, screen } from '../../../support/guards.ts';
 
@@ -44,7 +46,10 @@ function through(answer) {
     const grants = { http: { hosts: [new URL(url).host], methods: ['POST'] } };
     const http = { resolve: async () => ['8.8.8.8'], send };
     const context = { guards: { declared: [{ name: 'screen' }], link } };
-    const { value } = await serveWithGuards(call, grants, { http }, context);
+    const { value } = await serveWithGuards(
+      { call, effects: { http }, context },
+      (screened, effects) => serveCall(screened, grants, effects),
+    );
     expect(value.body).not.toMatch(/shop/);
     return new Response(value.body, value);
   };
@@ -52,6 +57,24 @@ function through(answer) {
     seen.map(({ on, role, tool }) => [on, role, tool].filter(Boolean).join(' '));
   return { fetch, sent, outline };
 }
+
+it.each([
+  ['/openai/deployments/d/chat/completions', { messages: [] }, 'guarded'],
+  ['/v1/messages/count_tokens', { model: 'm', messages: [] }, 'guarded'],
+  ['/v1/responses', { model: 'm', input: 'a', background: true }, 'blocked'],
+  ['/v1/chat/completions', 'not JSON', 'blocked'],
+  ['/v1/completions', { model: 'm', prompt: 'a' }, 'blocked'],
+  ['/v2/chat', { model: 'm', messages: [] }, 'blocked'],
+  ['/v1beta/models/gemini%3AstreamGenerateContent', { contents: [] }, 'blocked'],
+  ['/model/claude%ff/converse-stream', { messages: [] }, 'blocked'],
+  ['/v1/embeddings', { model: 'm', input: 'a' }, 'left alone'],
+  ['/v1/images/generations', { model: 'm', prompt: 'a' }, 'left alone'],
+  ['/channels/7/messages', { messages: ['a'] }, 'left alone'],
+  ['/cars', { model: 'Golf' }, 'left alone'],
+])('a request to %s with %j is %s', (path, body, expected) => {
+  const found = modelRequestOf({ url: `https://models.test${path}`, body: JSON.stringify(body) });
+  expect(found ? (found.body ? 'guarded' : 'blocked') : 'left alone').toBe(expected);
+});
 
 describe("Anthropic's messages", () => {
   const usage = { input_tokens: 1, output_tokens: 1 };

@@ -15,13 +15,12 @@ import {
 } from '../../../../contracts/index.ts';
 import type { HostEffects } from '../../../../sandbox/capabilities/dispatch.ts';
 import {
-  type AuditFact,
   DECISION_MS_MAX,
   guardedCall,
   guardedStart,
-  type RunPolicy,
   withinDecision,
 } from '../../../../sandbox/policy/policy-check.ts';
+import type { AuditFact, RunPolicy } from '../../../../sandbox/policy/policy-context.ts';
 import { grantsPolicy } from '../../../../sandbox/policy/policy-for-tests.ts';
 import type { Decision } from '../../../../sandbox/policy/policy-request.ts';
 import type { Risk } from '../../../../sandbox/policy/risk.ts';
