@@ -11,6 +11,7 @@ import {
   type GuardInput,
   type Json,
   LIMITS,
+  outageBeforeEffect,
   type Result,
   type SkillPackage,
   success,
@@ -30,8 +31,12 @@ export async function executeGuard(
   call: GuardCall,
 ): Promise<GuardReply> {
   const reply = await attempt(guard, input as unknown as Json, call);
-  const isCutOff = !reply.result.ok && isLost(reply.result.error);
-  return isCutOff ? attempt(guard, input as unknown as Json, call) : reply;
+  if (reply.result.ok || !isLost(reply.result.error)) return reply;
+  const again = await attempt(guard, input as unknown as Json, call);
+  const { error } = again.result.ok ? { error: undefined } : again.result;
+  // A sandbox host that dies twice is the guard's own doing. Any other loss is a fault that may last.
+  const isStillLost = error && isLost(error) && error.code !== 'SANDBOX_DIED';
+  return isStillLost ? { result: outageBeforeEffect(error.message) } : again;
 }
 
 async function attempt(

@@ -47,6 +47,24 @@ describe('the run lifecycle', () => {
     expect(history.requests.at(-1).error.message).toContain('superseded');
   });
 
+  it('only delays a request to a model while the answers of its guard are lost', async () => {
+    const jobs = [{ id: 'j1', key: 'a', rounds: [[{ kind: 'consult' }]] }];
+    const fault = { fault: 'lost-answers', scope: { tool: 'screen' }, attributes: { share: 1 } };
+    const operations = [
+      { kind: 'break calls', ...fault, forMs: 20_000 },
+      { kind: 'start', workflow: 'plain', tenant: 'acme', jobs },
+    ];
+    const { history, violations } = await execute(releases, {
+      seed: 1,
+      members: 0,
+      hasInvoice: true,
+      keep: {},
+      operations,
+    });
+    expect(history.hits.length).toBeGreaterThan(2);
+    expect([violations, history.latest('j1').run.state]).toEqual([[], 'succeeded']);
+  });
+
   it.for([1_000, 8_900])(
     'only delays a start %i ms into the longest election of NATS',
     async (ms) => {
