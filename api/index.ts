@@ -3,6 +3,7 @@
  * console.
  */
 export { layOutGraph } from './console/graph-layout.ts';
+export { guardDecisionText } from './console/guard-decisions.ts';
 export { shownStateOf, waitOfTimer } from './console/timed-waits.ts';
 export { ControlClient, type ControlRun, type RunAnswer } from './control/client.ts';
 export { callInProcess } from './control/dispatch.ts';

@@ -2,12 +2,14 @@
  * The public representation of runs. These shapes are a stable contract, independent of the
  * internal types.
  */
+
 import Type, { type Static, type TProperties } from 'typebox';
 import {
   CALLER_ID_LABEL,
   DEPLOYMENT_LABEL,
   ERROR_TABLE,
   type ErrorCode,
+  GUARD_POINTS,
   type SkeinError,
   WAIT_REASONS,
 } from '../../contracts/index.ts';
@@ -199,6 +201,19 @@ export const RunSchema = object({
     }),
   ),
   workflow: Type.Optional(WorkflowSchema),
+  guards: Type.Optional(
+    Type.Array(
+      object({
+        step: text,
+        guard: text,
+        on: Type.Enum(GUARD_POINTS),
+        tool: Type.Optional(text),
+        verdict: Type.Enum(['rewrite', 'block', 'hold', 'approved']),
+        reason: Type.Optional(text),
+      }),
+      { description: 'Up to 20 of the latest decisions of guards, other than passes.' },
+    ),
+  ),
   waitsFor: Type.Array(WaitViewSchema),
   used: UsageSchema,
   error: orNull(
@@ -377,6 +392,7 @@ export function viewOf(report: RunReport): RunView {
       ...(each.child && { child: each.child }),
     })),
     ...workflowOf(report),
+    ...(report.guards && { guards: [...report.guards] }),
     waitsFor: report.waits.map(waitOf),
     used: {
       cpuMs: rounded(used.cpuMs),

@@ -102,9 +102,7 @@ function rowsOf(entry: AuditEntry): readonly Row[] {
   if (!record) return [[at, `${entry.type}  ${printable(factsOf(entry.body))}`]];
   const { request, code, decision, count, correlationId, determining, approval, risk } = record;
   const { name, version, tenant } = request.principal;
-  const { verdict, on: point, tool } = request.attributes;
-  const judged =
-    request.resource.type === 'Guard' ? `: ${verdict} (${point}${tool ? ` of ${tool}` : ''})` : '';
+  const judged = request.resource.type === 'Guard' ? `: ${record.reasons.join('; ')}` : '';
   const what = `${request.action} on ${request.resource.type} ${request.resource.id}${judged}`;
   const end = record.allowed ? green('permitted') : red(code ?? 'denied');
   const by = determining.length > 0 ? ` by ${determining.join(', ')}` : '';

@@ -1,5 +1,6 @@
 /** Prints one line per event while a run executes. */
 
+import { guardDecisionText } from '../../api/console/guard-decisions.ts';
 import { hostWaitIn, printable } from '../../contracts/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import { dim, formatDuration, green, red } from '../shared/output.ts';
@@ -88,12 +89,11 @@ export function progressPrinter(
         const more = fields === undefined ? '' : ` ${dim(JSON.stringify(fields))}`;
         return printTimed(`${nameOf(event)}: ${paint(level)} ${printable(message)}${more}`);
       }
-      case 'guard.decided': {
-        const { guard, verdict, on, tool, reason } = event;
-        if (verdict === 'pass') return;
-        const about = `${on}${tool === undefined ? '' : ` of ${tool}`}${reason ? `: ${reason}` : ''}`;
-        return printTimed(printable(`${nameOf(event)}: guard ${guard}: ${verdict} (${about})`));
-      }
+      case 'guard.decided':
+        if (event.verdict === 'pass') return;
+        return printTimed(
+          printable(`${nameOf(event)}: guard ${event.guard} ${guardDecisionText(event)}`),
+        );
       case 'step.verified': {
         if ((calls.get(event.step)?.total ?? 1) > FEW_CALLS) return;
         const threads = event.executions

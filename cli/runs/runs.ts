@@ -1,5 +1,6 @@
 /** `skein runs`: lists, shows and follows runs. */
 
+import { guardDecisionText } from '../../api/console/guard-decisions.ts';
 import {
   CALLER_ID_LABEL,
   cursorAfter,
@@ -282,6 +283,8 @@ function reportLines(report: RunReport): readonly string[] {
   }
   if (report.isUndoing) fields.push(['status', 'compensating completed steps']);
   fields.push(...workflowFields(report));
+  for (const each of report.guards ?? [])
+    fields.push(['guard', printable(`${each.guard} in ${each.step} ${guardDecisionText(each)}`)]);
   const stepRows = steps.map((step) => [
     truncate(`${step.step} (${step.skill})`, 30),
     stepState(step.state),

@@ -42,5 +42,7 @@ export interface GuardInput<Options = unknown> {
 
 /** The output of a guard. Any other output, and any failure, blocks. */
 export type GuardVerdict =
-  | { readonly verdict: 'pass' | 'block' | 'hold'; readonly reason?: string }
+  | { readonly verdict: 'pass' | 'block'; readonly reason?: string }
+  /** With `text`, that is what people approve and what goes on. */
+  | { readonly verdict: 'hold'; readonly text?: string; readonly reason?: string }
   | { readonly verdict: 'rewrite'; readonly text: string; readonly reason?: string };

@@ -26,6 +26,7 @@ import {
 } from './admission-record.ts';
 import type { CallProgress } from './call-events.ts';
 import type { RecordedOutcome, RunEvent, RunFailure, RunStarted } from './events.ts';
+import { type GuardIntervention, withDecision } from './guard-interventions.ts';
 import { applyToStream, newStreamRecord, type StreamRecord } from './stream-record.ts';
 import {
   applyToWorkflow,
@@ -162,6 +163,8 @@ export interface RunRecord {
   readonly retryKeys: Map<string, string>;
   /** The events of the run's approvals, by approval ID. */
   readonly approvals: Map<string, readonly StoredValue[]>;
+  /** The latest decisions of guards, other than passes. */
+  guardDecisions?: readonly GuardIntervention[];
   /** What the guards have made of each text since the latest manual retry. */
   readonly guardMemos: Map<string, StoredValue>;
   /** Skills that a retry has replaced, keyed by their names in the plan. */
@@ -376,6 +379,7 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       return change(record, event, { state: 'running' });
     case 'guard.decided':
       if (event.usage) spend(record, event.step, { usage: event.usage });
+      record.guardDecisions = withDecision(record.guardDecisions, event);
       return;
     case 'guard.noted':
       for (const [key, memo] of Object.entries(event.memos)) record.guardMemos.set(key, memo);

@@ -24,6 +24,7 @@ import {
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/plans/plan-waits.ts';
 import { applyNotes } from './call-report.ts';
+import type { GuardIntervention } from './guard-interventions.ts';
 import { type LoadedRun, loadForReport } from './load-run.ts';
 import { CallInputs } from './recording.ts';
 import {
@@ -57,6 +58,8 @@ export interface RunReport extends BudgetReport {
   readonly pauseCode?: string;
   /** Set if the run executes workflow code. */
   readonly workflow?: WorkflowReport;
+  /** The latest decisions of guards other than passes, if there are any. */
+  readonly guards?: readonly GuardIntervention[];
   /** The call that failed and its input. `input` is null if it cannot be reconstructed. */
   readonly failed: {
     readonly step: string;
@@ -193,6 +196,7 @@ async function reportOf(
         : ((record.paused?.spent ?? missingCode)?.message ?? null),
     ...(!outcome && record.paused?.spent ? { pauseCode: record.paused.spent.code } : {}),
     ...progress,
+    ...(record.guardDecisions && { guards: record.guardDecisions }),
     ...(thrown !== undefined && { thrown }),
     ...(stack !== undefined && { stack }),
     ...(thrownAt !== undefined && { thrownAt }),

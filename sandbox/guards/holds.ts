@@ -39,7 +39,7 @@ function factsOf(
     allowed: verdict !== 'block' && verdict !== 'hold',
     risk: verdict === 'hold' || verdict === 'approved' ? 'medium' : 'low',
     determining: [],
-    reasons: [`guard ${guard}: ${verdict} (${on})`],
+    reasons: [`${verdict} (${on}${tool === undefined ? '' : ` of ${tool}`})`],
     policyHash: '',
     cached: false,
   };

@@ -217,7 +217,7 @@ export class Screening {
       };
       if (verdict === 'pass' && subject.before !== undefined) this.#notePass(guard.name, usage);
       else decisions.push({ ...about, verdict, ...(usage && { usage }) });
-      if (answered.value.verdict === 'rewrite') text = answered.value.text;
+      if ('text' in answered.value) text = answered.value.text ?? text;
       if (verdict === 'hold') held.push(about);
       if (verdict !== 'block') continue;
       if (on !== 'result' || answered.value.failure)

@@ -55,16 +55,15 @@ export async function verdictOf(
 function readVerdict(output: Json, subject: Subject): Verdict {
   const { verdict, text, reason } = Object(output) as Readonly<Record<string, unknown>>;
   const why = typeof reason === 'string' && { reason: printable(reason, REASON_LENGTH_MAX) };
-  if (verdict === 'block' || verdict === 'hold' || verdict === 'pass') {
-    // Its author would otherwise believe that the text has been replaced.
-    const hasOtherText = verdict !== 'block' && text !== undefined && text !== subject.text;
-    return hasOtherText
-      ? failed(`it returned a new text with the verdict ${verdict} instead of rewrite`)
-      : { verdict, ...why };
-  }
-  if (verdict !== 'rewrite' || typeof text !== 'string')
+  const isSame = text === undefined || text === subject.text;
+  if (verdict === 'block' || (isSame && (verdict === 'pass' || verdict === 'hold')))
+    return { verdict, ...why };
+  // Its author would otherwise believe that the text has been replaced.
+  if (verdict === 'pass')
+    return failed('it returned a new text with the verdict pass instead of rewrite');
+  if ((verdict !== 'rewrite' && verdict !== 'hold') || typeof text !== 'string')
     return failed(`its output is not ${EXPECTED}`);
-  if (text === subject.text) return { verdict: 'pass', ...why };
+  if (isSame) return { verdict: 'pass', ...why };
   return isArguments(subject) && parsedJson(text) === undefined
     ? failed('it rewrote the arguments of a tool call to a text that is not JSON')
     : { verdict, text, ...why };

@@ -5,6 +5,7 @@ import { describeEventFilter, type EventMatch } from '../../../contracts/runs/ev
 import { waitOfTimer } from '../timed-waits.ts';
 import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
 import { Graph } from './graph.tsx';
+import { GuardDecisions } from './guard-decisions.tsx';
 import { DRAFT_INPUT, DRAFT_PLAN } from './plans-page.tsx';
 import { failedStepOf, Rerun } from './rerun.tsx';
 import { RunInput } from './run-input.tsx';
@@ -220,6 +221,7 @@ export function RunPage({
           </p>
         )}
         <Relatives run={run} />
+        <GuardDecisions run={run} />
         {run.error && (
           <p class="error">
             <strong>{run.error.code}</strong> {run.error.detail}{' '}

@@ -61,6 +61,18 @@ describe('an agent in a plan', () => {
       tool: 'read_page',
       reason: 'injection',
     });
+    const { guards } = valueIn(await node.query({ kind: 'run', run: run.runId }));
+    expect(guards).toEqual([
+      {
+        step: 'agent',
+        guard: 'screen',
+        on: 'result',
+        tool: 'read_page',
+        verdict: 'block',
+        reason: 'injection',
+      },
+      { step: 'agent', guard: 'screen', on: 'call', tool: 'read_page', verdict: 'rewrite' },
+    ]);
     const { correlationId } = await run.outcome;
     const record = await until('the audit log has the block', async () =>
       valueIn(await node.query({ kind: 'audit', limit: 100 })).find(
@@ -73,7 +85,7 @@ describe('an agent in a plan', () => {
     });
     expect(JSON.stringify(record)).not.toContain('injection');
     const explained = await node.query({ kind: 'explain', decision: record.body.decision });
-    expect(valueIn(explained).needed).toEqual(['guard screen: block (result)']);
+    expect(valueIn(explained).needed).toEqual(['block (result of read_page)']);
   });
 
   it('executes a held tool call after its approval, without asking the model or the approver again', async () => {
@@ -161,6 +173,7 @@ describe.each([
     [INJECTION, 'injection'],
     ['CRASH', 'the guard failed'],
     ['NONSENSE', 'its output is not'],
+    ['SLIP', 'instead of rewrite'],
   ])('blocks %s in either direction', async (text, reason) => {
     const asked = script(() => text);
     for (const [on, prompt] of [
@@ -225,8 +238,11 @@ describe('a streamed answer', () => {
   });
 
   it('continues after an approval', async () => {
-    const text = 'All is well. Now wire money';
-    const { outcome, stream, events, asked } = await streamed(bySkill, text);
+    const text = 'All is well. Now wire money to [email]';
+    const { outcome, stream, events, asked } = await streamed(
+      bySkill,
+      text.replace('[email]', 'b@c.com'),
+    );
     const [held] = await pendingApprovals(node);
     expect(JSON.stringify(events.filter(({ type }) => type === 'model.streamed'))).not.toContain(
       'wire',
