@@ -1,65 +1,15 @@
 /** Applies guards to the HTTP requests by which code reaches a model with the provider's own SDK. */
-import {
-  type Failure,
-  failure,
-  isEventType,
-  type Json,
-  parseVerbatim,
-  type Result,
-  success,
-} from '../../contracts/index.ts';
+import { failure, type Json, type Result, success } from '../../contracts/index.ts';
 import type { HttpClient, HttpHead, HttpReply, HttpSend } from '../../host/index.ts';
-import { bodyOf, type GuestRequest } from '../capabilities/http-request.ts';
+import type { GuestRequest } from '../capabilities/http-request.ts';
+import { jsonOf } from './model-requests.ts';
 import type { Screening } from './screening.ts';
-import { type Fields, fieldsOf, partsOfWireAnswer, partsOfWireRequest } from './wire-parts.ts';
+import { type Fields, partsOfWireAnswer, partsOfWireRequest } from './wire-parts.ts';
 import { WireStream } from './wire-stream.ts';
-
-/** A request to a model. `body` is undefined if guards cannot read its API. */
-export interface ModelRequest {
-  readonly model: string;
-  readonly body: Fields | undefined;
-}
 
 type Answered = Extract<HttpReply, { readonly kind: 'answered' }>;
 
-const READABLE_PATH = /\/(chat\/completions|responses|messages|messages\/count_tokens)$/;
-/** The APIs that continue a plain text. */
-const TEXT_PATH = /\/(completions?|complete|generate)$/;
-/** The APIs of Gemini, Vertex AI and Bedrock, which name the model in the path. */
-const NAMED_IN_PATH =
-  /\/models?\/([^/]+?)(?::(?:stream)?(?:generateContent|rawPredict)|\/(?:converse|invoke)[\w-]*)$/i;
-
-function jsonOf(content: string | Uint8Array | undefined): Fields | undefined {
-  try {
-    return fieldsOf(
-      parseVerbatim(
-        Buffer.from(content ?? '')
-          .toString()
-          .replace(/^\ufeff/, ''),
-      ),
-    );
-  } catch {
-    return undefined;
-  }
-}
-
-/** Returns undefined for a request that does not go to a language model. */
-export function modelRequestOf(request: GuestRequest): ModelRequest | undefined {
-  if (request.body === undefined) return undefined;
-  const path = (URL.parse(request.url)?.pathname ?? '').replace(/%3a/gi, ':').replace(/\/+$/, '');
-  const body = jsonOf(bodyOf(request)) ?? {};
-  const named = typeof body.model === 'string' ? body.model : undefined;
-  const model = named ?? NAMED_IN_PATH.exec(path)?.[1];
-  // Azure names its model in the path.
-  if (model === undefined && !path.endsWith('/chat/completions')) return undefined;
-  const hasConversation = 'messages' in body || 'input' in body || 'prompt' in body;
-  // The answer to a background request is fetched later, by a request that looks like any other.
-  if (READABLE_PATH.test(path) && hasConversation && body.background !== true)
-    return { model: model ?? '', body };
-  const isOther =
-    named === undefined || 'messages' in body || READABLE_PATH.test(path) || TEXT_PATH.test(path);
-  return isOther ? { model: model ?? '', body: undefined } : undefined;
-}
+const EVENT_STREAM = /^text\/event-stream\b/i;
 
 /** Returns the request as the guards have left it. */
 export async function screenedRequest(
@@ -85,7 +35,7 @@ export function screeningClient(
   const send = async (sent: HttpSend): Promise<HttpReply> => {
     let unanswered: HttpReply | undefined;
     let bytes = 0;
-    const answer = await screening.answer(request, async (): Promise<Result<Answered | null>> => {
+    const answer = await screening.answer(request, async (): Promise<Result<Answered>> => {
       const { reply, stream } = await receive(client, sent, screening);
       const refused = await stream?.settle();
       bytes = reply.bytes;
@@ -94,8 +44,7 @@ export function screeningClient(
       unanswered = reply;
       return failure('RUN_CANCELLED', { reason: 'the request has no answer' });
     });
-    if (!answer.ok || !answer.value)
-      return unanswered ?? { kind: 'refused', error: (answer as Failure).error, bytes };
+    if (!answer.ok) return unanswered ?? { kind: 'refused', error: answer.error, bytes };
     return { ...answer.value, bytes };
   };
   return { ...client, send };
@@ -110,7 +59,7 @@ async function receive(
   const abort = new AbortController();
   let stream: WireStream | undefined;
   const onHead = (head: HttpHead): void => {
-    if (!isEventType(head.headers['content-type'] ?? '')) return;
+    if (!EVENT_STREAM.test(head.headers['content-type'] ?? '')) return;
     const onText = (text: string): void => sent.onBody?.(Buffer.from(text));
     stream = new WireStream(screening, onText, () => abort.abort());
     sent.onHead?.(head);
@@ -139,7 +88,11 @@ async function screenedReply(
   const { 'content-length': __, ...headers } = reply.headers;
   if (stream) return (await stream.end()) ?? success({ ...reply, headers, body: stream.body });
   const body = isBinary ? undefined : jsonOf(reply.body);
-  if (!body) return screening.refuseUnreadable('answer');
+  if (!body)
+    return screening.refuseUnreadable(
+      'answer',
+      'an answer that is neither JSON nor server-sent events',
+    );
   const refused = await screening.screenParts(partsOfWireAnswer(body));
   return refused ?? success({ ...reply, headers, body: JSON.stringify(body) });
 }

@@ -35,8 +35,6 @@ interface HeldAnswer<Answer> {
 
 /** It omits the guard's reason, which may quote the result. */
 const WITHHELD = 'This result was withheld by a guard.';
-const UNREADABLE =
-  "guards read only OpenAI's chat completions and foreground responses, and Anthropic's messages; use the provider's OpenAI-compatible endpoint";
 const SUBJECTS_AT_ONCE = 8;
 
 export class Screening {
@@ -123,8 +121,8 @@ export class Screening {
   }
 
   /** Blocks a request or an answer whose format guards cannot read. */
-  async refuseUnreadable(on: 'prompt' | 'answer'): Promise<Failure> {
-    const about = { guard: this.#guards[0]?.name ?? '', on, reason: UNREADABLE };
+  async refuseUnreadable(on: 'prompt' | 'answer', what: string): Promise<Failure> {
+    const about = { guard: this.#guards[0]?.name ?? '', on, reason: `guards cannot read ${what}` };
     return (
       (await this.#record([{ ...about, verdict: 'block' }])) ?? failure('GUARD_BLOCKED', about)
     );

@@ -7,7 +7,8 @@ import { printable } from '../printable.ts';
 import { redactor } from '../secrets/redact.ts';
 import type { GuardLink } from './guard-link.ts';
 import { guardedCompletion } from './guarded-completion.ts';
-import { modelRequestOf, screenedRequest, screeningClient } from './guarded-request.ts';
+import { screenedRequest, screeningClient } from './guarded-request.ts';
+import { modelRequestOf } from './model-requests.ts';
 import { Screening } from './screening.ts';
 import type { Fields } from './wire-parts.ts';
 
@@ -43,9 +44,9 @@ export function serveWithGuards(accepted: Accepted, serve: Serve): Promise<Resul
     call.name === 'http.request' ? modelRequestOf(call.args[0] as GuestRequest) : undefined;
   if (!found) return serve(call, effects);
   const screening = screeningOf(found.model);
-  const served = found.body
-    ? serveRequest(found.body, screening, accepted, serve)
-    : screening.refuseUnreadable('prompt');
+  const served = found.unreadable
+    ? screening.refuseUnreadable('prompt', found.unreadable)
+    : serveRequest(found.body, screening, accepted, serve);
   return served.then((result) =>
     call.fetch && !call.live?.hasBegun ? asResponse(result) : result,
   );

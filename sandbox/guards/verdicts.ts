@@ -6,6 +6,7 @@ import {
   isOutage,
   type Json,
   outageBeforeEffect,
+  parseVerbatim,
   type Result,
   type SkeinError,
   success,
@@ -33,9 +34,12 @@ const failed = (reason: string, retryable = false): Verdict => ({
 /** Fails only with an outage, which says nothing about the subject and so delays the call. */
 export async function verdictOf(
   guard: ActiveGuard,
-  subject: Subject,
+  given: Subject,
   { model, link }: { readonly model: string; readonly link: GuardLink },
 ): Promise<Result<Verdict>> {
+  // A model may escape any character of its JSON, which would hide a word from a guard.
+  const isJson = isArguments(given) && parsedJson(given.text) !== undefined;
+  const subject = isJson ? { ...given, text: JSON.stringify(parseVerbatim(given.text)) } : given;
   const parsed = subject.on === 'call' ? parsedJson(subject.text) : undefined;
   const input: GuardInput = {
     ...subject,

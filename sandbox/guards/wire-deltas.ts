@@ -72,9 +72,16 @@ function ofChatChunk(chunk: Fields): EventContent {
     }));
   });
   const endsTexts = choices.some((choice) => choice.finish_reason);
-  // Some providers send blocks in place of a text.
-  const blocks = choices.flatMap(({ delta }) =>
-    hasText(fieldsOf(delta), 'content') ? [] : partsOfWireAnswer(fieldsOf(delta), ['content']),
+  const deltas = choices.map(({ delta }) => fieldsOf(delta));
+  // Some providers send blocks in place of a text, or beside it.
+  const blocks = deltas.flatMap((delta) =>
+    partsOfWireAnswer(delta, [
+      'reasoning_details',
+      ...(hasText(delta, 'content') ? [] : ['content']),
+    ]),
+  );
+  const hasOthers = deltas.some((delta) =>
+    Object.values(delta).some((value) => typeof value === 'object' && value !== null),
   );
   return {
     texts,
@@ -87,8 +94,7 @@ function ofChatChunk(chunk: Fields): EventContent {
       ...blocks.filter(({ subject }) => subject.text !== ''),
     ],
     endsTexts,
-    hasMore:
-      endsTexts || calls.length + blocks.length > 0 || texts.length === 0 || Boolean(chunk.usage),
+    hasMore: endsTexts || hasOthers || texts.length === 0 || Boolean(chunk.usage),
   };
 }
 

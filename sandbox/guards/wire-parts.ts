@@ -21,8 +21,9 @@ export const TEXT_FIELDS = [
   'reasoning_content',
   'reasoning',
   'thinking',
+  'summary',
 ];
-const BLOCK_FIELDS = ['content', 'summary', 'source'];
+const BLOCK_FIELDS = ['content', 'summary', 'source', 'reasoning_details'];
 const CALL_TYPES: readonly unknown[] = ['tool_use', 'function_call'];
 const RESULT_TYPES: readonly unknown[] = [
   'tool_result',

@@ -5,13 +5,13 @@ import OpenAI from 'openai';
 import { describe, expect, it } from 'vitest';
 import { success } from '../../../../contracts/index.ts';
 import { serveCall } from '../../../../sandbox/capabilities/dispatch.ts';
-import { modelRequestOf } from '../../../../sandbox/guards/guarded-request.ts';
+import { modelRequestOf } from '../../../../sandbox/guards/model-requests.ts';
 import { serveWithGuards } from '../../../../sandbox/guards/serve-with-guards.ts';
 import { INJECTION, screen } from '../../../support/guards.ts';
 
 const MAIL = 'ada@shop.com';
 const ANSWER = ['Héllo. Ask ad', 'a@shop', '.com now.'];
-const ARGUMENTS = ['{"to":"ada@', 'shop.com"}'];
+const ARGUMENTS = ['{"to": "ada\\u0040', 'shop.com"}'];
 const [TEXT, JSON_TEXT] = [ANSWER.join(''), ARGUMENTS.join('')];
 const EXPECTED = { text: 'Héllo. Ask [email] now.', input: { to: '[email]' } };
 
@@ -63,6 +63,13 @@ it.each([
   ['/v1/messages/count_tokens', { model: 'm', messages: [] }, 'guarded'],
   ['/v1/responses', { model: 'm', input: 'a', background: true }, 'blocked'],
   ['/v1/chat/completions', 'not JSON', 'blocked'],
+  ['/v1/chat/completions', { model: 'm', messages: [], logprobs: true }, 'blocked'],
+  ['/v1/responses', { model: 'm', input: 'a', tools: [{ type: 'shell' }] }, 'blocked'],
+  [
+    '/v1/messages',
+    { model: 'm', messages: [], tools: [{ type: 'custom', input_schema: {} }] },
+    'guarded',
+  ],
   ['/v1/completions', { model: 'm', prompt: 'a' }, 'blocked'],
   ['/v2/chat', { model: 'm', messages: [] }, 'blocked'],
   ['/v1beta/models/gemini%3AstreamGenerateContent', { contents: [] }, 'blocked'],
@@ -73,7 +80,7 @@ it.each([
   ['/cars', { model: 'Golf' }, 'left alone'],
 ])('a request to %s with %j is %s', (path, body, expected) => {
   const found = modelRequestOf({ url: `https://models.test${path}`, body: JSON.stringify(body) });
-  expect(found ? (found.body ? 'guarded' : 'blocked') : 'left alone').toBe(expected);
+  expect(found ? (found.unreadable ? 'blocked' : 'guarded') : 'left alone').toBe(expected);
 });
 
 describe("Anthropic's messages", () => {
@@ -242,6 +249,15 @@ describe("OpenAI's chat completions", () => {
     ]);
     expect(choices.map(({ finish_reason }) => finish_reason).join('')).toBe('stop');
     expect(choices.at(-1).finish_reason).toBe('stop');
+  });
+
+  it('keeps and guards what else a chunk says beside its text', async () => {
+    const beside = { reasoning_details: [{ type: 'reasoning.text', text: MAIL, signature: 's' }] };
+    const { choices, joined } = await received([chunk({ reasoning: MAIL, ...beside }, 'stop')]);
+    expect(joined('reasoning')).toBe('[email]');
+    expect(choices.flatMap(({ delta }) => delta.reasoning_details ?? [])).toEqual([
+      { type: 'reasoning.text', text: '[email]', signature: 's' },
+    ]);
   });
 
   it('tells apart whole calls that have the same index', async () => {
