@@ -172,6 +172,13 @@ export { thrownText } from './errors/thrown-text.ts';
 export { encodeThrown, THROWN_LENGTH_MAX } from './errors/thrown-values.ts';
 export { stackIn, toolStackOf } from './errors/tool-stack.ts';
 export { thrownValueOf } from './errors/workflow-errors.ts';
+export { CATALOG_PARTS, FAILURE_CATALOG } from './failures/catalog.ts';
+export { type CatalogEntry, type KnownFailure, RETRY_ADVICE } from './failures/catalog-entry.ts';
+export { catalogEntryOf, type Diagnosis, diagnosisOf } from './failures/diagnosis.ts';
+export { GROUPINGS, type Grouping, groupFailures, otherWordings } from './failures/grouping.ts';
+export { MAST_MODES } from './failures/mast.ts';
+export { PLAYBOOK, type TriageLabel } from './failures/playbook.ts';
+export { TRIAGE } from './failures/triage.ts';
 export {
   type CorrelationId,
   DEFAULT_TENANT,

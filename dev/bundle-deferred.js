@@ -36,6 +36,7 @@ const GROUPS = {
     'runtime/cluster/*.ts',
     '!runtime/cluster/{node-names,node-virtual,open-node-log,witness-actor}.ts',
   ],
+  'failure-catalog': ['contracts/failures/{*-failures,catalog,diagnosis,likeness,mast,triage}.ts'],
   'store-backup': ['store/backup/*.ts', '!store/backup/last-backup.ts'],
   'store-rotation': ['store/rotation/*.ts'],
   operations: [

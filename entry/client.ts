@@ -33,6 +33,7 @@ import type {
   ExperimentSummaryView,
   ExperimentView,
 } from '../api/http/experiments.ts';
+import type { FailedRunsView } from '../api/http/failed-runs.ts';
 import type { FailedTurnsView } from '../api/http/failed-turns.ts';
 import type { ForecastView } from '../api/http/forecasts.ts';
 import type { NodeDetailView } from '../api/http/nodes.ts';
@@ -72,6 +73,7 @@ export type {
   ExperimentCheckView,
   ExperimentSummaryView,
   ExperimentView,
+  FailedRunsView,
   FailedTurnsView,
   FailingWorkId,
   FailingWorkView,
@@ -1011,8 +1013,26 @@ export class SkeinClient {
   }
 
   /**
+   * Groups the tenant's newest failed runs by cause, and explains the known failures. `since` is an ISO 8601 time, by default
+   * a day ago. `allTenants` needs an admin key. `groupBy: 'likeness'` also groups messages that differ in wording.
+   */
+  async failedRuns(
+    options: {
+      readonly since?: string | undefined;
+      readonly workflow?: string | undefined;
+      readonly allTenants?: boolean | undefined;
+      readonly groupBy?: 'likeness' | 'message' | undefined;
+      readonly limit?: number | undefined;
+    } = {},
+  ): Promise<FailedRunsView> {
+    refuseUnknown('failedRuns', options, ['since', 'workflow', 'allTenants', 'groupBy', 'limit']);
+    const query = queryOf({ ...options, allTenants: options.allTenants || undefined });
+    return this.#request(`/v1/failed-runs?${query}`);
+  }
+
+  /**
    * Groups the failed turns of the tenant's actors by cause, on all nodes. `since` is an ISO 8601 time, by default a day ago.
-   * `allTenants` needs an admin key.
+   * `allTenants` needs an admin key. `groupBy: 'likeness'` also groups messages that differ in wording.
    */
   async failedTurns(
     options: {
@@ -1020,9 +1040,10 @@ export class SkeinClient {
       readonly kind?: string | undefined;
       readonly key?: string | undefined;
       readonly allTenants?: boolean | undefined;
+      readonly groupBy?: 'likeness' | 'message' | undefined;
     } = {},
   ): Promise<FailedTurnsView> {
-    refuseUnknown('failedTurns', options, ['since', 'kind', 'key', 'allTenants']);
+    refuseUnknown('failedTurns', options, ['since', 'kind', 'key', 'allTenants', 'groupBy']);
     const query = queryOf({ ...options, allTenants: options.allTenants || undefined });
     return this.#request(`/v1/failed-turns?${query}`);
   }

@@ -142,7 +142,13 @@ export type {
   ClusterFailures,
 } from './queries/actor-browser.ts';
 export type { ActorPage } from './queries/actor-pages.ts';
-export { failedTurnLines, failedTurnsIn } from './queries/failed-turns.ts';
+export { type FailedRuns, failedRunsOf } from './queries/failed-runs.ts';
+export {
+  type ExplainedTurns,
+  explainTurns,
+  failedTurnLines,
+  failedTurnsIn,
+} from './queries/failed-turns.ts';
 export type { Forecast, ForecastStep } from './queries/forecast.ts';
 export type { Percentiles, Span } from './queries/forecast-estimates.ts';
 export type { JournalQuery, Query, QueryAnswers } from './queries/query.ts';

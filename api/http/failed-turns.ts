@@ -1,10 +1,11 @@
 /** The operation that groups the failed turns of actors by cause. */
 import Type, { type Static } from 'typebox';
-import { closed, type FailedTurns, failure, LIMITS, success } from '../../contracts/index.ts';
+import { closed, failure, LIMITS, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { ClusterFailures } from '../../runtime/index.ts';
+import { type ClusterFailures, type ExplainedTurns, explainTurns } from '../../runtime/index.ts';
 import { TriggerSchema, viewerOf } from './actor-inspection.ts';
 import { hasRole } from './api-keys.ts';
+import { DIAGNOSIS_FIELDS, GroupBySchema, WordingsSchema } from './diagnosis.ts';
 import { type Operation, operation } from './operation.ts';
 import { timeRangeOf } from './time-range.ts';
 
@@ -24,6 +25,8 @@ const CauseSchema = Type.Object(
     code: text,
     at: orNull('The source position, such as `cart.ts:12:5`.'),
     message: Type.String({ description: 'The message of the newest failure that was logged.' }),
+    wordings: WordingsSchema,
+    ...DIAGNOSIS_FIELDS,
     stack: orNull('Null unless sandboxed code has thrown.'),
     count: Type.Integer({ minimum: 1 }),
     firstAt: time,
@@ -60,13 +63,15 @@ const timeOf = (ms: number): string => new Date(ms).toISOString();
 
 const viewOf = ({
   why,
+  wordings,
   firstAtMs,
   lastAtMs,
   examples,
   ...cause
-}: FailedTurns): Static<typeof CauseSchema> => ({
+}: ExplainedTurns): Static<typeof CauseSchema> => ({
   ...cause,
   message: why,
+  wordings: [...wordings],
   firstAt: timeOf(firstAtMs),
   lastAt: timeOf(lastAtMs),
   examples: examples.map(({ atMs, ...example }) => ({ ...example, at: timeOf(atMs) })),
@@ -97,11 +102,16 @@ export const FAILED_TURNS: Operation = operation('listFailedTurns', {
       allTenants: Type.Optional(
         Type.Literal('true', { description: 'Includes every tenant. It needs an admin key.' }),
       ),
+      groupBy: GroupBySchema,
     },
     closed,
   ),
   answer: FailedTurnsSchema,
-  handle: async ({ node, caller, query: { since, kind, key, allTenants } }) => {
+  handle: async ({
+    node,
+    caller,
+    query: { since, kind, key, allTenants, groupBy = 'message' },
+  }) => {
     if (allTenants && !hasRole(caller.role, 'admin'))
       return failure('ROLE_MISSING', { role: 'admin', has: caller.role });
     const range = timeRangeOf(since, undefined);
@@ -115,6 +125,8 @@ export const FAILED_TURNS: Operation = operation('listFailedTurns', {
       isAllTenants: allTenants !== undefined,
     };
     const found = await node.post<ClusterFailures>('/v1/actor-queries/failures', search);
-    return found.ok ? success({ ...found.value, causes: found.value.causes.map(viewOf) }) : found;
+    if (!found.ok) return found;
+    const causes = explainTurns(found.value.causes, groupBy).map(viewOf);
+    return success({ ...found.value, causes });
   },
 });

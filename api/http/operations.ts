@@ -42,6 +42,7 @@ import { DURABLE_ACTOR_OPERATIONS } from './durable-actors.ts';
 import { ERASURE_OPERATIONS } from './erasures.ts';
 import { EXPERIMENT_OPERATIONS } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
+import { FAILED_RUNS } from './failed-runs.ts';
 import { FAILED_TURNS } from './failed-turns.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
 import { JOB_OPERATIONS } from './jobs.ts';
@@ -466,6 +467,7 @@ const OPERATIONS: readonly Operation[] = [
   ...RUN_STREAM_OPERATIONS,
   ...ACTOR_INSPECTION_OPERATIONS,
   ...ACTOR_REPAIR_OPERATIONS,
+  FAILED_RUNS,
   FAILED_TURNS,
   ...CLUSTER_OPERATIONS,
   TENANT_HEALTH,

@@ -7,6 +7,7 @@ import Type, { type Static, type TProperties } from 'typebox';
 import {
   CALLER_ID_LABEL,
   DEPLOYMENT_LABEL,
+  diagnosisOf,
   ERROR_TABLE,
   type ErrorCode,
   GUARD_POINTS,
@@ -14,6 +15,7 @@ import {
   WAIT_REASONS,
 } from '../../contracts/index.ts';
 import type { RecordedCall, RunReport, RunState, RunSummary } from '../../runs/index.ts';
+import { DIAGNOSIS_FIELDS } from './diagnosis.ts';
 import { adviceOf } from './repeat-advice.ts';
 
 const object = <P extends TProperties>(properties: P, description?: string) =>
@@ -222,6 +224,7 @@ export const RunSchema = object({
         code: text,
         detail: text,
         stack: StackSchema,
+        ...DIAGNOSIS_FIELDS,
       },
       'Set if the run failed or exhausted its budget.',
     ),
@@ -408,6 +411,7 @@ export function viewOf(report: RunReport): RunView {
             code,
             detail: detailOf({ code, message: error }),
             ...(report.stack && { stack: report.stack }),
+            ...diagnosisOf(code, detailOf({ code, message: error })),
           },
     forkOf: report.forkOf && { run: report.forkOf.run, from: report.forkOf.from },
     input: report.input,

@@ -6,10 +6,12 @@ import {
   cursorAfter,
   describeCallWait,
   describeEventFilter,
+  diagnosisOf,
   failure,
   nearest,
   parseCursor,
   printable,
+  RETRY_ADVICE,
   skeinError,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
@@ -271,6 +273,12 @@ function reportLines(report: RunReport): readonly string[] {
       ),
     ]);
   if (error !== null) fields.push(['error', red(printable(error))]);
+  const { known } = diagnosisOf(run.code ?? report.pauseCode ?? '', error ?? '');
+  if (known)
+    fields.push(
+      ['cause', `${known.cause} ${RETRY_ADVICE[known.retry]} (${known.id})`],
+      ['next', known.next],
+    );
   for (const [index, frame] of (report.stack?.match(FRAME) ?? []).entries())
     fields.push([index === 0 ? 'stack' : '', printable(frame.trim())]);
   const { via = 'skill' } = steps.find(({ step }) => step === failed?.step) ?? {};

@@ -150,7 +150,11 @@ export async function showCommand(
   const actor = await inspect();
   if (!actor.ok) return reportError(actor.error, json);
   const sinceMs = realPorts.clock.wallMs() - DAY_MS;
-  const found = await failedTurnsOf(data, { sinceMs, kind, key, tenant });
+  const found = await failedTurnsOf(
+    data,
+    { sinceMs, kind, key, tenant },
+    json ? 'message' : 'likeness',
+  );
   if (!found.ok) printNote(`warning: its failed turns cannot be read: ${found.error.message}`);
   const failures = found.ok ? found.value : [];
   if (json) {

@@ -1,5 +1,6 @@
 /** Declares the commands that diagnose nodes and failed runs. */
 import { Option } from 'commander';
+import { GROUPINGS } from '../../contracts/index.ts';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { addSettings, oneValue, timeSince, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
@@ -67,6 +68,12 @@ function addFailures(program: CliCommand): void {
         .argParser(oneValue)
         .conflicts(['workflow', 'rules', 'limit']),
     )
+    .addOption(
+      new Option(
+        '--group-by <what>',
+        'likeness also groups other wordings of a message (default: likeness, but message with --json or --rules)',
+      ).choices(GROUPINGS),
+    )
     .option('--rules', 'print a draft failure-rules.yaml with one rule per cause')
     .addOption(
       new Option('--limit <n>', 'maximum number of failed runs to examine')
@@ -78,11 +85,11 @@ function addFailures(program: CliCommand): void {
       (await import('./failures.ts')).failuresCommand(options),
     );
   program
-    .add('explain', 'Explain an error code and what to do about it')
+    .add('explain', 'Explain an error code or a known failure, and what to do about it')
     .remote()
     .helpGroup(HELP_GROUPS.troubleshoot)
     .example('skein explain SKILL_THREW')
-    .argument('<code>', 'error code')
+    .argument('<code>', 'error code, or the ID of a known failure')
     .handle(async (options: GlobalOptions, code: string) =>
       (await import('./explain.ts')).explainCommand(code, options),
     );

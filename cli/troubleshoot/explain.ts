@@ -1,5 +1,16 @@
-/** `skein explain CODE` explains an error code and counts its occurrences. */
-import { counted, ERROR_TABLE, type ErrorCode, failure, nearest } from '../../contracts/index.ts';
+/** `skein explain CODE` explains an error code and counts its occurrences, or explains a known failure. */
+import {
+  type CatalogEntry,
+  counted,
+  ERROR_TABLE,
+  type ErrorCode,
+  FAILURE_CATALOG,
+  failure,
+  nearest,
+  PLAYBOOK,
+  TRIAGE,
+  type TriageLabel,
+} from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type FailureRule, rulesInForce } from '../../runs/index.ts';
 import { groupDirOf } from '../../runtime/data-directory/last-start.ts';
@@ -15,6 +26,7 @@ import {
   wrap,
 } from '../shared/output.ts';
 import { remoteOf } from '../shared/remote.ts';
+import { knownFailureLines } from './diagnosis.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -34,16 +46,37 @@ function describeRule({ when: { status, skill }, retry, value, ask }: FailureRul
   return `${of.join(', ') || 'always'}: ${then.join(', then ')}`;
 }
 
-/** `wanted` is an error code, in any letter case. */
+function showPlaybook(label: TriageLabel): void {
+  const { meaning, owner, steps } = PLAYBOOK[label];
+  printLine();
+  printLine(wrap(`${bold(`Triage: ${label}.`)} ${meaning} It is a case for ${owner}.`, 0));
+  for (const [at, step] of steps.entries()) printLine(`  ${at + 1}. ${wrap(step, 5)}`);
+}
+
+function explainKnown(id: string, entry: CatalogEntry, json: boolean): number {
+  const { triage, cause, retry, next, mast = [] } = entry;
+  if (json) printJson({ id, cause, retry, next, mast, triage, playbook: PLAYBOOK[triage] });
+  else {
+    for (const line of knownFailureLines({ id, cause, retry, next })) printLine(wrap(line, 0));
+    showPlaybook(triage);
+  }
+  return 0;
+}
+
+/** `wanted` is an error code or the ID of a known failure, in any letter case. */
 export async function explainCommand(
   wanted: string,
   { data, json }: GlobalOptions,
 ): Promise<number> {
+  const known = Object.entries(FAILURE_CATALOG).find(([id]) => id === wanted.toLowerCase());
+  if (known) return explainKnown(...known, json);
   const codes = Object.keys(ERROR_TABLE) as readonly ErrorCode[];
   const code = codes.find((each) => each === wanted.toUpperCase());
   if (!code) {
-    const meant = nearest(wanted.toUpperCase(), codes);
-    const expected = meant ?? 'an error code listed in docs/reference/errors.md';
+    const meant =
+      nearest(wanted.toUpperCase(), codes) ?? nearest(wanted, Object.keys(FAILURE_CATALOG));
+    const expected =
+      meant ?? 'an error code listed in docs/reference/errors.md, or an ID in failures.md';
     const details = { argument: 'code', found: wanted, expected };
     return reportError(failure('ARGUMENT_INVALID', details).error, json);
   }
@@ -58,8 +91,10 @@ export async function explainCommand(
     ? { file: '', rules: [] }
     : rulesInForce(data, groupDirOf(data));
   const rules = all.filter(({ when }) => [when.code].flat().includes(code));
+  const triage = TRIAGE[code];
   if (json) {
-    printJson({ code, category, retryable, exitCode, httpStatus, advice, runs, rules });
+    const facts = { code, category, retryable, exitCode, httpStatus, advice, runs, rules };
+    printJson({ ...facts, triage, playbook: PLAYBOOK[triage] });
     return 0;
   }
   printLine(`${bold(code)}  ${category}`);
@@ -72,9 +107,10 @@ export async function explainCommand(
       0,
     ),
   );
+  showPlaybook(triage);
   if (rules.length > 0) printLine(`\nRules in ${file} (the first match applies):`);
   for (const rule of rules) printLine(`  ${bold(rule.id)}: ${wrap(describeRule(rule), 2)}`);
-  if (rules.length > 0) printLine();
+  if (runs !== null) printLine();
   const [ended, list] =
     code === 'RUN_CANCELLED' ? ['ended', 'runs --state cancelled'] : ['failed', 'failures'];
   if (runs !== null)

@@ -2,18 +2,25 @@
 import {
   counted,
   DEFAULT_TENANT,
-  type FailedTurns,
+  type Grouping,
   printable,
   type Result,
   success,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { type ClusterFailures, failedTurnLines, failedTurnsIn } from '../../runtime/index.ts';
+import {
+  type ClusterFailures,
+  type ExplainedTurns,
+  explainTurns,
+  failedTurnLines,
+  failedTurnsIn,
+} from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import { warnOfUnavailable } from '../shared/missing-nodes.ts';
-import { bold, datedTime, dim, printLine, printNote, red, shortTime } from '../shared/output.ts';
+import { bold, datedTime, dim, printLine, printNote } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
+import { explanationOf, headOf } from './diagnosis.ts';
 
 const CAUSES_SHOWN = 10;
 
@@ -29,7 +36,8 @@ export interface TurnSearch {
 export async function failedTurnsOf(
   data: string,
   search: TurnSearch,
-): Promise<Result<readonly FailedTurns[]>> {
+  grouping: Grouping,
+): Promise<Result<readonly ExplainedTurns[]>> {
   const { tenant, ...filter } = search;
   const viewer = { tenant: tenant ?? DEFAULT_TENANT, isOperator: true };
   const request = { ...viewer, ...filter, isAllTenants: tenant === undefined };
@@ -39,7 +47,7 @@ export async function failedTurnsOf(
   await warnOfUnavailable(data, found.value.unavailable, 'failed turns');
   if (found.value.isTruncated)
     printNote('Only the newest failed turns are counted. Use --since to narrow the search.');
-  return success(found.value.causes);
+  return success(explainTurns(found.value.causes, grouping));
 }
 
 /** The logs can also be read while no node is running, and by an operator's key for its own tenant. */
@@ -48,7 +56,7 @@ async function fromLogs(data: string, search: TurnSearch): Promise<Result<Cluste
   return lines.ok ? success({ ...failedTurnsIn(lines.value, search), unavailable: [] }) : lines;
 }
 
-export function showFailedTurns(causes: readonly FailedTurns[], sinceMs: number): void {
+export function showFailedTurns(causes: readonly ExplainedTurns[], sinceMs: number): void {
   const count = causes.reduce((sum, each) => sum + each.count, 0);
   const since = sinceText(sinceMs);
   printLine(
@@ -59,13 +67,14 @@ export function showFailedTurns(causes: readonly FailedTurns[], sinceMs: number)
   if (rest > 0) printNote(`… ${rest} more causes; use --json to see all`);
 }
 
-function showCause(cause: FailedTurns): void {
-  const { tenant, kind, method, version, code, at, why, count, lastAtMs, examples } = cause;
+function showCause(cause: ExplainedTurns): void {
+  const { tenant, kind, method, version, at, why, count, examples } = cause;
   const what = kind === '*' ? 'too many causes to log them all' : `${kind}.${method}`;
   const where = [what, tenant && `tenant ${tenant}`, version, at].filter(Boolean).join(', ');
   const details = [
     printable(where),
     ...(why === '' ? [] : [printable(why)]),
+    ...explanationOf(cause),
     ...examples.map(({ key, trigger, attempt, correlationId }) => {
       const retry = trigger === 'call' ? '' : `, ${trigger}, attempt ${attempt}`;
       const trace = correlationId ? `skein trace ${correlationId}  ` : '';
@@ -73,7 +82,7 @@ function showCause(cause: FailedTurns): void {
     }),
   ];
   printLine();
-  const head = [bold(String(count)), `${red(code)}  ${dim(`last ${shortTime(lastAtMs)}`)}`];
+  const head = [bold(String(count)), headOf(cause)];
   printTable([head, ...details.map((detail) => ['', detail])], {
     right: [0],
     widths: [5],

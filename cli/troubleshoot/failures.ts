@@ -4,18 +4,17 @@ import { stringify } from 'yaml';
 import {
   counted,
   DEFAULT_TENANT,
-  DEPLOYMENT_LABEL,
   ERROR_TABLE,
   type ErrorCode,
-  type FailedTurns,
-  maskedMessage,
+  type Grouping,
   printable,
   type Result,
   success,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { withPlainStates } from '../../runs/history/run-states.ts';
-import { isCallFailureCode, type RunFilter, type RunReport } from '../../runs/index.ts';
+import { isCallFailureCode, type RunFilter, type RunSummary } from '../../runs/index.ts';
+import { type ExplainedTurns, type FailedRuns, failedRunsOf } from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
   bold,
@@ -27,10 +26,10 @@ import {
   printValue,
   red,
   reportError,
-  shortTime,
 } from '../shared/output.ts';
 import { remoteCaller } from '../shared/remote.ts';
 import { printTable } from '../shared/table.ts';
+import { explanationOf, headOf } from './diagnosis.ts';
 import { failedTurnsOf, showFailedTurns, sinceText } from './failed-turns.ts';
 
 export interface FailuresOptions extends GlobalOptions {
@@ -39,37 +38,21 @@ export interface FailuresOptions extends GlobalOptions {
   readonly workflow?: string;
   /** An actor type. */
   readonly actor?: string;
+  readonly groupBy?: Grouping;
   /** Prints a failure rule for each cause. */
   readonly rules?: boolean;
   /** How many of the newest failed runs to examine. */
   readonly limit: number;
 }
 
-/** A group of similar failures. */
-interface Cause {
-  readonly tenant: string | null;
-  readonly code: string;
-  readonly plan: string;
-  /** The version of the deployment whose code has failed, if it is that of a deployment. */
-  readonly version: string | null;
-  readonly step: string | null;
-  readonly skill: string | null;
-  /** The message of the newest failure. */
-  readonly why: string;
-  /** The source position at which the error was thrown, if it is known. */
-  readonly at?: string | null;
-  readonly lastAtMs: number;
-  /** Run IDs, newest first. */
-  readonly runs: readonly string[];
-}
-
 const DAY_MS = 86_400_000;
-const CONCURRENCY = 16;
 const CAUSES_SHOWN = 10;
 
 export async function failuresCommand(options: FailuresOptions): Promise<number> {
   const { data, json, limit, workflow: plan } = options;
   const { since: sinceMs = realPorts.clock.wallMs() - DAY_MS } = options;
+  // Scripts keep the groups that earlier releases gave them.
+  const { groupBy = json || options.rules ? 'message' : 'likeness' } = options;
   const filter = {
     ...withPlainStates({ states: ['failed'] }),
     sinceMs,
@@ -78,7 +61,7 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
   } as const;
   const kind = options.actor;
   const hasTurns = plan === undefined && (json || !options.rules);
-  const turns = hasTurns ? await failedTurnsOf(data, { sinceMs, kind }) : success([]);
+  const turns = hasTurns ? await failedTurnsOf(data, { sinceMs, kind }, groupBy) : success([]);
   if (!turns.ok) return reportError(turns.error, json);
   if (kind !== undefined) {
     if (json) printJson(turns.value.map(entryOf));
@@ -91,7 +74,7 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
     printLine();
     showFailedTurns(turns.value, sinceMs);
   };
-  const causes = await causesOf(data, filter);
+  const causes = await causesOf(data, filter, groupBy);
   // An operator's key counts the failures of all tenants, and reads only those of its own.
   if (!json && hasTurns && (await remoteCaller())?.role === 'operator') {
     const exitCode = await showCounts(data, sinceMs);
@@ -119,14 +102,14 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
   return 0;
 }
 
-function showCauses(causes: readonly Cause[]): void {
+function showCauses(causes: readonly FailedRuns[]): void {
   for (const cause of causes.slice(0, CAUSES_SHOWN)) showCause(cause);
   const rest = causes.length - CAUSES_SHOWN;
   if (rest > 0) printNote(`… ${rest} more causes; use --json to see all`);
 }
 
 /** An entry of `--json` has every field of a run's cause, so that scripts which read those keep working. */
-const entryOf = (cause: FailedTurns): Cause & FailedTurns => ({
+const entryOf = (cause: ExplainedTurns): FailedRuns & ExplainedTurns => ({
   ...cause,
   plan: cause.kind,
   step: cause.method,
@@ -160,7 +143,7 @@ async function showCounts(data: string, sinceMs: number): Promise<number> {
  * Drafts a `failure-rules.yaml`: retryable errors are retried, and all others pause for an
  * operator.
  */
-function rulesFor(causes: readonly Cause[]): string {
+function rulesFor(causes: readonly FailedRuns[]): string {
   const seen = new Set<string>();
   const rules = causes.flatMap(({ code, skill, why }) => {
     const status = code === 'HTTP_STATUS' ? /\bstatus (\d{3})\b/.exec(why)?.[1] : undefined;
@@ -190,16 +173,22 @@ function rulesFor(causes: readonly Cause[]): string {
   return `rules:\n${rules.join('').replace(/^(?=.)/gm, '  ')}`;
 }
 
-function showCause(cause: Cause): void {
-  const { tenant, code, plan, version, step, skill, why, at, lastAtMs, runs } = cause;
+function showCause(cause: FailedRuns): void {
+  const { tenant, plan, version, step, skill, why, at, runs } = cause;
   const owner = tenant !== DEFAULT_TENANT && `tenant ${tenant}`;
   const where = [plan, step !== null && `step ${step}`, skill, owner, version]
     .filter(Boolean)
     .join(', ');
   printLine();
   const source = at && !why.includes(at) ? [`thrown at ${printable(at)}`] : [];
-  const details = [printable(where), printable(why), ...source, dim(`skein runs show ${runs[0]}`)];
-  const head = [bold(String(runs.length)), `${red(code)}  ${dim(`last ${shortTime(lastAtMs)}`)}`];
+  const details = [
+    printable(where),
+    printable(why),
+    ...source,
+    ...explanationOf(cause),
+    dim(`skein runs show ${runs[0]}`),
+  ];
+  const head = [bold(String(runs.length)), headOf(cause)];
   printTable([head, ...details.map((detail) => ['', detail])], {
     right: [0],
     widths: [5],
@@ -207,47 +196,12 @@ function showCause(cause: Cause): void {
   });
 }
 
-function versionIn(labels: readonly string[]): string | null {
-  const start = `${DEPLOYMENT_LABEL}=`;
-  return labels.find((label) => label.startsWith(start))?.slice(start.length) ?? null;
-}
-
 async function causesOf(
   data: string,
   filter: Partial<RunFilter>,
-): Promise<Result<readonly Cause[]>> {
+  grouping: Grouping,
+): Promise<Result<readonly FailedRuns[]>> {
   const found = await askJournals(data, { kind: 'runs', ...filter });
-  if (!found.ok) return found;
-  const reports: Pick<RunReport, 'run' | 'failed' | 'error' | 'thrownAt' | 'labels'>[] = [];
-  for (let at = 0; at < found.value.length; at += CONCURRENCY) {
-    const some = found.value.slice(at, at + CONCURRENCY);
-    const asked = some.map(async (run) => {
-      const report = await askJournals(data, { kind: 'run', run: run.runId });
-      if (report.ok) return report.value;
-      // The run expired since it was listed.
-      const { code, message } = report.error;
-      return code === 'RUN_NOT_FOUND'
-        ? []
-        : { run, failed: null, labels: [], error: `details are unavailable: ${message}` };
-    });
-    reports.push(...(await Promise.all(asked)).flat());
-  }
-  const causes = new Map<string, Cause>();
-  for (const { run, failed, error, thrownAt, labels } of reports) {
-    const { code, plan, runId, changedAtMs: lastAtMs } = run;
-    const why = error ?? '';
-    const facts = {
-      tenant: run.tenant,
-      code: code ?? '',
-      plan,
-      version: versionIn(labels),
-      step: failed?.step ?? null,
-      skill: failed?.skill ?? null,
-      ...(thrownAt !== undefined && { at: thrownAt }),
-    };
-    const key = JSON.stringify([facts, maskedMessage(why)]);
-    const known = causes.get(key) ?? { ...facts, why, lastAtMs, runs: [] };
-    causes.set(key, { ...known, runs: [...known.runs, runId] });
-  }
-  return success([...causes.values()].toSorted((a, b) => b.runs.length - a.runs.length));
+  const read = ({ runId }: RunSummary) => askJournals(data, { kind: 'run', run: runId });
+  return found.ok ? success(await failedRunsOf(found.value, read, grouping)) : found;
 }

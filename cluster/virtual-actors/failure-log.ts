@@ -7,6 +7,7 @@
 import { hash } from 'node:crypto';
 import {
   type Clock,
+  catalogEntryOf,
   isOutage,
   type Log,
   logIdsOf,
@@ -144,7 +145,9 @@ export class FailureLog {
       return this.#tally(all, '', true);
     }
     const facts = factsOf(report, error);
-    const detail = facts.at ?? maskedMessage(error.message.replace(report.address, ''));
+    // One line of code can meet a rate limit and an expired key, which need different fixes.
+    const [entry = ''] = catalogEntryOf(error.code, error.message) ?? [];
+    const detail = (facts.at ?? maskedMessage(error.message.replace(report.address, ''))) + entry;
     const known = this.#tallies.get(idOf(facts, detail));
     if (known) return known;
     const causes = this.#causesByTenant.get(tenant) ?? 0;

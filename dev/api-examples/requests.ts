@@ -157,6 +157,7 @@ const actors: Scenario = async (api) => {
   await api.record('inspectActor', { parameters: lobby });
   await api.record('listStoredActors', at('room'));
   await api.record('listActorTypes');
+  await api.record('listFailedRuns');
   await api.record('listFailedTurns');
   await api.record('listActors');
 };

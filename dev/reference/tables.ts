@@ -3,9 +3,11 @@ import { describedRoutes } from '../../api/http/openapi/routes.ts';
 import { FAULTS } from '../../chaos/faults/fault-table.ts';
 import {
   ERROR_TABLE,
+  type ErrorCode,
   type Scope,
   settingNames,
   settingOf,
+  TRIAGE,
   variableOf,
 } from '../../contracts/index.ts';
 import { loadHttpExtensions } from '../../features/index.ts';
@@ -17,6 +19,7 @@ export function errorsPage(): string {
     ([name, { category, retryable, httpStatus, exitCode, advice }]) => [
       code(name),
       category,
+      `[${TRIAGE[name as ErrorCode]}](failures.md#${TRIAGE[name as ErrorCode]})`,
       retryable ? 'yes' : 'no',
       String(httpStatus),
       String(exitCode),
@@ -28,8 +31,9 @@ export function errorsPage(): string {
     'contracts/errors/error-table.ts',
     `Every failure has one of these stable codes. \`skein explain CODE\` prints the same advice. A step's
 [retry policy](plans.md#retries) applies only to retryable errors. The table also gives the status in the
-[HTTP API](http.md) and the exit code of \`skein\`.`,
-    table(['Code', 'Category', 'Retryable', 'HTTP', 'Exit', 'What to do'], rows),
+[HTTP API](http.md) and the exit code of \`skein\`. The triage label leads to a playbook entry, and
+[Known failures](failures.md) explains common messages.`,
+    table(['Code', 'Category', 'Triage', 'Retryable', 'HTTP', 'Exit', 'What to do'], rows),
   );
 }
 

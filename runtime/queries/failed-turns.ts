@@ -1,7 +1,16 @@
 /** Groups failed turns by cause, from the log lines that `FailureLog` has written. */
 import Type, { type Static } from 'typebox';
 import { handlerName, TURN_FAILED } from '../../cluster/index.ts';
-import { checker, type FailedTurns, fits } from '../../contracts/index.ts';
+import {
+  checker,
+  type Diagnosis,
+  diagnosisOf,
+  type FailedTurns,
+  fits,
+  type Grouping,
+  groupFailures,
+  otherWordings,
+} from '../../contracts/index.ts';
 import type { LogFilter, LogLine } from '../../telemetry/index.ts';
 
 /** Selects failed turns. */
@@ -130,6 +139,49 @@ function causeOf(line: Static<typeof LineSchema>): FailedTurns {
   };
 }
 
+/** Takes failures of one cause, newest first. */
+const sumOf = (alike: readonly FailedTurns[]): FailedTurns => ({
+  ...(alike[0] as FailedTurns),
+  why: alike.find(({ why }) => why !== '')?.why ?? '',
+  stack: alike.find(({ stack }) => stack !== null)?.stack ?? null,
+  count: alike.reduce((sum, { count }) => sum + count, 0),
+  firstAtMs: alike.reduce((first, each) => Math.min(first, each.firstAtMs), Infinity),
+  examples: alike
+    .flatMap(({ examples }) => examples)
+    .sort((a, b) => b.atMs - a.atMs)
+    .slice(0, EXAMPLES),
+});
+
+/** The failed turns of one cause, with what the catalog says about it. */
+export interface ExplainedTurns extends FailedTurns, Diagnosis {
+  /** Up to three other messages of these failures. */
+  readonly wordings: readonly string[];
+}
+
+/** The reader of a list calls this, so that it also covers the failures of nodes of an earlier release. */
+export function explainTurns(
+  causes: readonly FailedTurns[],
+  grouping: Grouping,
+): readonly ExplainedTurns[] {
+  const groups = groupFailures(
+    causes.toSorted((a, b) => b.lastAtMs - a.lastAtMs),
+    ({ tenant, kind, method, version, at, code, why, fingerprint }) => ({
+      // If all lines of a cause were suppressed, it has no message to compare.
+      place: JSON.stringify([tenant, kind, method, version, at, why === '' && fingerprint]),
+      code,
+      message: why,
+    }),
+    grouping,
+  );
+  return groups
+    .map((alike) => ({
+      ...sumOf(alike),
+      wordings: otherWordings(alike.map(({ why }) => why)),
+      ...diagnosisOf(alike[0].code, alike[0].why),
+    }))
+    .sort((a, b) => b.count - a.count);
+}
+
 /** Merges the lists of several nodes. */
 export function mergeFailedTurns(lists: readonly FailedTurnList[]): FailedTurnList {
   const newestFirst = lists
@@ -138,17 +190,7 @@ export function mergeFailedTurns(lists: readonly FailedTurnList[]): FailedTurnLi
     .sort((a, b) => b.lastAtMs - a.lastAtMs);
   const merged = Array.from(
     Map.groupBy(newestFirst, ({ fingerprint }) => fingerprint).values(),
-    (alike): FailedTurns => ({
-      ...(alike[0] as FailedTurns),
-      why: alike.find(({ why }) => why !== '')?.why ?? '',
-      stack: alike.find(({ stack }) => stack !== null)?.stack ?? null,
-      count: alike.reduce((sum, { count }) => sum + count, 0),
-      firstAtMs: alike.reduce((first, each) => Math.min(first, each.firstAtMs), Infinity),
-      examples: alike
-        .flatMap(({ examples }) => examples)
-        .sort((a, b) => b.atMs - a.atMs)
-        .slice(0, EXAMPLES),
-    }),
+    sumOf,
   ).sort((a, b) => b.count - a.count);
   return {
     causes: merged.slice(0, CAUSES_MAX),

@@ -20,3 +20,26 @@ export default workflow('triage', async (ctx) => {
 });
 `,
 };
+
+/** The files of a deployment with an actor and a workflow that throw their input, always at one line. */
+export const THROWERS = {
+  'clerk.ts': `import { defineDurableActor } from 'skein/actor';
+export default defineDurableActor({
+  kind: 'clerk',
+  state: () => ({}),
+  methods: { answer(_state, message: string): void { throw new Error(message); } },
+});
+`,
+  'sync.ts': `import { workflow } from 'skein/workflow';
+export default workflow('sync', async (_ctx, message: string) => { throw new Error(message); });
+`,
+};
+
+/** Two wordings of a rate limit, two of an application's own error, and an expired credential. */
+export const THROWN_MESSAGES = [
+  'Request failed with status code 429',
+  'Rate limit reached for gpt-4o on tokens per min (TPM): Limit 30000, Used 29937, Requested 385.',
+  'customer alice not found in the CRM',
+  'could not find customer bob in the CRM',
+  'The security token included in the request is expired',
+];

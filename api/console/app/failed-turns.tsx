@@ -2,6 +2,7 @@
 import type { FailedTurnsView, SkeinClient } from 'skein/client';
 import { actorsLink } from './actors-page.tsx';
 import { StaleNotice } from './components.tsx';
+import { Explanation, TriageLabel } from './diagnosis.tsx';
 import { linkTo } from './parameters.ts';
 import { ago, useQuery } from './session.ts';
 import { startOf, type TimeRange } from './time-range.ts';
@@ -34,6 +35,7 @@ function CauseItem({ cause, scope }: { cause: Cause; scope: Scope }) {
               {kind}.{method}
             </a>
             <strong class="error">{code}</strong>
+            <TriageLabel of={cause} />
           </>
         )}
         <span class="dim">{facts.join(', ')}</span>
@@ -42,6 +44,7 @@ function CauseItem({ cause, scope }: { cause: Cause; scope: Scope }) {
         </time>
       </div>
       <div class="breaks">{message}</div>
+      <Explanation of={cause} />
       {cause.examples.map(({ key, trigger, attempt, correlationId, at: when }) => (
         <div key={`${when} ${correlationId}`} class="dim breaks">
           <CorrelationId id={correlationId} /> key{' '}
@@ -76,7 +79,7 @@ interface Scope {
 export function FailedTurns(scope: Scope) {
   const { client, range, kind, actorKey: key, allTenants, showsNone, most } = scope;
   const query = useQuery(
-    () => client.failedTurns({ since: startOf(range), kind, key, allTenants }),
+    () => client.failedTurns({ since: startOf(range), kind, key, allTenants, groupBy: 'likeness' }),
     EVERY_MS,
     [range.id, kind, key, allTenants],
   );

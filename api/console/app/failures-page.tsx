@@ -1,6 +1,7 @@
-/** The failed turns of a time range. The URL can select a `range`, a `kind` and, for an admin, `tenants=all`. */
+/** The failed runs and turns of a time range. The URL can select a `range`, a `kind` and, for an admin, `tenants=all`. */
 
 import type { SkeinClient } from 'skein/client';
+import { FailedRuns } from './failed-runs.tsx';
 import { FailedTurns } from './failed-turns.tsx';
 import { linkTo, useParameters } from './parameters.ts';
 import { RangeChoice } from './range-choice.tsx';
@@ -38,6 +39,7 @@ export function FailuresPage(props: { client: SkeinClient; isAdmin: boolean }) {
           Failed runs
         </a>
       </div>
+      {!kind && <FailedRuns client={client} range={range} allTenants={allTenants} />}
       <FailedTurns client={client} range={range} kind={kind} allTenants={allTenants} showsNone />
     </>
   );

@@ -4,6 +4,7 @@ import { describeCallWait } from '../../../contracts/runs/call-limits.ts';
 import { describeEventFilter, type EventMatch } from '../../../contracts/runs/event-waits.ts';
 import { waitOfTimer } from '../timed-waits.ts';
 import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
+import { Explanation, TriageLabel } from './diagnosis.tsx';
 import { Graph } from './graph.tsx';
 import { GuardDecisions } from './guard-decisions.tsx';
 import { DRAFT_INPUT, DRAFT_PLAN } from './plans-page.tsx';
@@ -224,7 +225,7 @@ export function RunPage({
         <GuardDecisions run={run} />
         {run.error && (
           <p class="error">
-            <strong>{run.error.code}</strong> {run.error.detail}{' '}
+            <strong>{run.error.code}</strong> <TriageLabel of={run.error} /> {run.error.detail}{' '}
             {failed && run.steps.length > 10 && (
               <button type="button" onClick={() => show(failed)}>
                 Show {failed}
@@ -232,6 +233,7 @@ export function RunPage({
             )}
           </p>
         )}
+        {run.error && <Explanation of={run.error} />}
         {run.error?.stack && (
           <details open class="stack">
             <summary>Stack</summary>

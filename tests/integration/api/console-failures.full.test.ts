@@ -9,7 +9,7 @@ import { valueIn } from '../../../contracts/index.ts';
 import { type App, connect } from '../../../entry/app.ts';
 import { SkeinClient } from '../../../entry/client.ts';
 import { realPorts } from '../../../host/index.ts';
-import { FAILING_SHOP } from '../../support/failing-shop.ts';
+import { FAILING_SHOP, THROWERS, THROWN_MESSAGES } from '../../support/failing-shop.ts';
 import { TILL } from '../../support/stuck-actors.ts';
 import { openBrowser, withChromium } from '../../support/with-chromium.ts';
 
@@ -97,6 +97,42 @@ withChromium('the console', () => {
     await card('state').getByText('"close"').waitFor();
     // The next test lists the failures of all tenants.
     await app.tenant('shop').delete();
+  });
+
+  it('explains the known failures of runs and turns, and groups their wordings', async () => {
+    const crm = app.tenant('crm');
+    await crm.configure({});
+    await crm.deploy({ files: THROWERS });
+    const key = keyOf('crm', 'runner');
+    const client = new SkeinClient({ url: app.url, key });
+    for (const message of THROWN_MESSAGES) {
+      await expect((await crm.start('sync', message)).result()).rejects.toThrow(message);
+      await expect(client.ask('clerk', 'a', 'answer', message)).rejects.toThrow(message);
+    }
+    const page = await open(key, '#/failures');
+    const card = (name: string) => page.getByRole('region', { name });
+    const limit = { name: 'known failure rate-limited' };
+    for (const name of ['failed runs', 'failed turns']) {
+      const cause = card(name)
+        .getByRole('listitem')
+        .filter({ has: page.getByRole('note', limit) });
+      expect(await cause.innerText()).toMatch(
+        /^2 ×.*dependency.*A retry helps after a delay.*Next: /s,
+      );
+      expect(await card(name).getByRole('listitem').count()).toBe(3);
+    }
+    await card('failed runs')
+      .getByText(/^also: .*customer alice/)
+      .waitFor();
+    await card('failed runs')
+      .getByRole('listitem')
+      .last()
+      .getByRole('link', { name: /^run-/ })
+      .click();
+    await card('failed runs').waitFor({ state: 'detached' });
+    await page.getByRole('note', { name: 'known failure credential-expired' }).waitFor();
+    // A later test lists the failures of all tenants.
+    await crm.delete();
   });
 
   it("leads from the failures of all tenants to an actor, and follows the actor's turns", async () => {

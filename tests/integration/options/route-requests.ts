@@ -121,8 +121,14 @@ export const NOT_SHOWN: Record<string, Record<string, string>> = {
   getRun: { waitMs: 'a run that finishes meanwhile', latest: 'a run that has continued as new' },
   evaluatePolicy: { args: 'a call whose resource is an argument' },
   getTenantHealth: { spanMs: 'work that is older than a minute' },
+  listFailedRuns: Object.fromEntries(
+    ['since', 'workflow', 'allTenants', 'groupBy', 'limit'].map((name) => [
+      name,
+      'failed runs of several workflows and tenants',
+    ]),
+  ),
   listFailedTurns: Object.fromEntries(
-    ['since', 'kind', 'key', 'allTenants'].map((name) => [
+    ['since', 'kind', 'key', 'allTenants', 'groupBy'].map((name) => [
       name,
       'failed turns of several actors and tenants',
     ]),

@@ -1,0 +1,88 @@
+/** The known failures of JavaScript code. */
+import type { CatalogPart } from './catalog-entry.ts';
+
+export const CODE_FAILURES: CatalogPart = {
+  'html-instead-of-json': {
+    triage: 'dependency',
+    cause: 'The code parsed an HTML page as JSON. It is usually an error page or a login page.',
+    retry: 'yes',
+    next: 'Check `response.ok` before you parse the body, so that the real error shows.',
+    wording: /unexpected token '?<'?.{0,60}JSON/i,
+  },
+  'json-in-markdown': {
+    triage: 'model',
+    cause: 'The code parsed text as JSON that a model has wrapped in a Markdown code block.',
+    retry: 'yes',
+    next: 'Request structured output, for example with the `schema` of `ask_model`.',
+    wording: /unexpected token '?`'?.{0,60}JSON/i,
+    mast: ['FM-1.1'],
+  },
+  'json-incomplete': {
+    triage: 'code',
+    cause: 'The code parsed JSON that is empty or cut off.',
+    retry: 'no',
+    next: 'Handle responses without a body, such as status 204. If a model wrote the text, raise `maxTokens`.',
+    wording: /unexpected end of JSON input|unterminated string in JSON/i,
+  },
+  'value-missing': {
+    triage: 'code',
+    cause: 'The code used a property of a value that is undefined or null.',
+    retry: 'no',
+    next: 'Look at the input and the results before the source position. One lacks a field that the code expects.',
+    wording: /cannot (?:read|set) properties of (?:undefined|null)|cannot destructure property/i,
+    isBroad: true,
+  },
+  'wrong-type': {
+    triage: 'code',
+    cause: 'A value has another type than the code expects.',
+    retry: 'no',
+    next: 'Look for a missing `await`, or for an instance of a class that lost its methods when it was stored or sent.',
+    wording: /TypeError: .{1,200} is not (?:a function|iterable|a constructor)/,
+    isBroad: true,
+  },
+  'name-undefined': {
+    triage: 'code',
+    cause: 'The code uses a name that does not exist where it runs.',
+    retry: 'no',
+    next: 'Correct or import the name. If it is a Node.js API that the sandbox lacks, move that work into a tool.',
+    wording: /ReferenceError: \S{1,100} is not defined/,
+    isBroad: true,
+  },
+  'module-missing': {
+    triage: 'configuration',
+    cause: 'A package or a file that the code imports is not installed where it runs.',
+    retry: 'no',
+    next: 'List the package in `dependencies`, and check that the build includes the file.',
+    wording: /cannot find (?:module|package) '/i,
+    isBroad: true,
+  },
+  'stack-overflow': {
+    triage: 'code',
+    cause: 'A function called itself without end, or a call had too many arguments.',
+    retry: 'no',
+    next: 'Look for a cycle in the data, or for a large array that is spread into a call.',
+    wording: /maximum call stack size exceeded/i,
+  },
+  'json-unserializable': {
+    triage: 'code',
+    cause: 'The code passed a cycle or a BigInt to `JSON.stringify`.',
+    retry: 'no',
+    next: 'Serialize only the fields that you need, such as the body of a response.',
+    wording: /converting circular structure to JSON|do not know how to serialize a BigInt/i,
+    isBroad: true,
+  },
+  'url-invalid': {
+    triage: 'configuration',
+    cause: 'A URL is relative or malformed, often because a setting for its base is missing.',
+    retry: 'no',
+    next: 'Check that the base URL is set where the code runs, and that it has a scheme.',
+    wording: /TypeError: (?:invalid URL|failed to parse URL)/i,
+  },
+  'date-invalid': {
+    triage: 'code',
+    cause: 'The code formatted a date that it could not parse.',
+    retry: 'no',
+    next: 'Validate the value first, and exchange dates as `Date` or in ISO 8601.',
+    wording: /RangeError: invalid time value/i,
+  },
+};

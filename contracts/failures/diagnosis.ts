@@ -1,0 +1,68 @@
+/** Looks a failure up in the catalog, by its code and its message. */
+import type { ErrorCode } from '../errors/error-table.ts';
+import { FAILURE_CATALOG } from './catalog.ts';
+import type { CatalogEntry, KnownFailure } from './catalog-entry.ts';
+import type { TriageLabel } from './playbook.ts';
+import { TRIAGE } from './triage.ts';
+
+/** What Skein can say about a failure beside its message. */
+export interface Diagnosis {
+  /** Null for a code that this release does not have. */
+  readonly triage: TriageLabel | null;
+  /** Null if the catalog does not have the failure. */
+  readonly known: KnownFailure | null;
+}
+
+/** The messages of these codes quote what other code has thrown, or what a service has answered. */
+export const QUOTING_CODES: ReadonlySet<string> = new Set<ErrorCode>([
+  'ACTOR_FAILED',
+  'CODE_THREW',
+  'EGRESS_FAILED',
+  'HTTP_STATUS',
+  'SERVICE_BUSY',
+  'SERVICE_FAILED',
+  'SERVICE_REFUSED',
+  'SKILL_THREW',
+  'TOOL_THREW',
+  'WORKFLOW_THREW',
+]);
+
+/** A failed turn's log line keeps no more, and the limit bounds the time that matching takes. */
+const LENGTH_MAX = 1_000;
+const PLACE = /^(?:step \S+: )?(?:(?:\S+ ){1,3}?(?:threw|failed while handling \S+) )?/;
+const NAMED_STATUS =
+  /\b(?:status(?:[ _]?code)?|(?:response|error) code|HTTP)["':= ]{1,3}(\d{3})\b/i;
+/** SDKs start a message with the status. A plain `Error` may start with a count instead. */
+const LEADING_STATUS = /(?:\wError: |Error: (?=\d{3} [A-Z{])|: \[)(\d{3}) /;
+const ENTRIES = Object.entries(FAILURE_CATALOG);
+
+/** Returns the message without the names of the step and the code that threw, and without URLs, whose words say nothing about the cause. */
+export const quotedText = (message: string): string =>
+  message
+    .slice(0, LENGTH_MAX)
+    .replace(PLACE, '')
+    .replace(/\bhttps?:\/\/\S+/g, '…');
+
+/** Returns the entry that matches the wording, or else the HTTP status, or else the code. */
+export function catalogEntryOf(
+  code: string,
+  message: string,
+): readonly [id: string, entry: CatalogEntry] | undefined {
+  if (!QUOTING_CODES.has(code))
+    return ENTRIES.find(([, { codes }]) => codes?.some((each) => each === code));
+  const text = quotedText(message);
+  const status = Number((NAMED_STATUS.exec(text) ?? LEADING_STATUS.exec(text))?.[1]);
+  return (
+    ENTRIES.find(([, { wording }]) => wording?.test(text)) ??
+    ENTRIES.find(([, { statuses }]) => statuses?.includes(status))
+  );
+}
+
+/** `code` is any text, because a newer node may have recorded it. */
+export function diagnosisOf(code: string, message: string): Diagnosis {
+  const found = catalogEntryOf(code, message);
+  if (!found)
+    return { triage: Object.hasOwn(TRIAGE, code) ? TRIAGE[code as ErrorCode] : null, known: null };
+  const [id, { triage, cause, retry, next }] = found;
+  return { triage, known: { id, cause, retry, next } };
+}

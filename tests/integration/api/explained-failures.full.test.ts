@@ -1,0 +1,134 @@
+/** The CLI and the HTTP API explain and group the failures of runs and of turns alike. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { ApiKeys } from '../../../api/http/index.ts';
+import { valueIn } from '../../../contracts/index.ts';
+import { type App, connect } from '../../../entry/app.ts';
+import { SkeinClient } from '../../../entry/client.ts';
+import { realPorts } from '../../../host/index.ts';
+import { THROWERS, THROWN_MESSAGES } from '../../support/failing-shop.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
+
+const dataDir = mkdtempSync(join(tmpdir(), 'skein-explained-'));
+const runs: string[] = [];
+let app: App;
+let crm: SkeinClient;
+
+function clientOf(tenant: string, role: 'runner' | 'reader' | 'admin'): SkeinClient {
+  const fields = { name: `${role} of ${tenant}`, tenant, role, expiresAtMs: null };
+  return new SkeinClient({
+    url: app.url,
+    key: valueIn(new ApiKeys(dataDir, realPorts).create(fields)),
+  });
+}
+const skein = async (...args: string[]) => (await skeinInProcess(args, dataDir)).stdout;
+const prose = async (...args: string[]) => (await skein(...args)).replace(/\s+/g, ' ');
+
+beforeAll(async () => {
+  app = await connect({ dataDir, node: { threads: 1, log: { level: 'silent', format: 'json' } } });
+  const tenant = app.tenant('crm');
+  await tenant.configure({});
+  await tenant.deploy({ files: THROWERS });
+  crm = clientOf('crm', 'runner');
+  for (const message of THROWN_MESSAGES) {
+    const run = await tenant.start('sync', message);
+    await expect(run.result()).rejects.toThrow(message);
+    runs.push(run.id);
+    await expect(crm.ask('clerk', 'a', 'answer', message)).rejects.toThrow(message);
+  }
+});
+afterAll(async () => {
+  await app.close();
+  rmSync(dataDir, { recursive: true, force: true });
+});
+
+it('groups failed runs by likeness on request, and explains the known ones', async () => {
+  expect((await crm.failedRuns()).causes).toHaveLength(5);
+  expect(await crm.failedRuns({ groupBy: 'likeness' })).toMatchObject({
+    isTruncated: false,
+    causes: [
+      {
+        runs: [runs[3], runs[2]],
+        triage: 'code',
+        known: null,
+        wordings: [expect.stringContaining('alice')],
+      },
+      {
+        runs: [runs[1], runs[0]],
+        triage: 'dependency',
+        known: { id: 'rate-limited', retry: 'later' },
+      },
+      {
+        runs: [runs[4]],
+        workflow: 'sync',
+        triage: 'access',
+        known: { id: 'credential-expired', retry: 'no' },
+      },
+    ],
+  });
+  expect((await crm.get(runs[4])).error).toMatchObject({
+    triage: 'access',
+    known: { id: 'credential-expired' },
+  });
+});
+
+it("filters failed runs, and shows only an admin another tenant's", async () => {
+  expect(await crm.failedRuns({ limit: 1 })).toMatchObject({
+    causes: [{ runs: [runs[4]] }],
+    isTruncated: true,
+  });
+  expect((await crm.failedRuns({ workflow: 'other' })).causes).toEqual([]);
+  expect((await crm.failedRuns({ since: '2999-01-01T00:00:00Z' })).causes).toEqual([]);
+  await expect(crm.failedRuns({ groupBy: 'meaning' })).rejects.toThrow('ARGUMENT_INVALID');
+  const reader = clientOf('default', 'reader');
+  expect((await reader.failedRuns()).causes).toEqual([]);
+  await expect(reader.failedRuns({ allTenants: true })).rejects.toThrow('ROLE_MISSING');
+  const { causes } = await clientOf('default', 'admin').failedRuns({ allTenants: true });
+  expect(causes.map(({ tenant }) => tenant)).toEqual(Array(5).fill('crm'));
+});
+
+it('separates the known failures of turns that fail at one line', async () => {
+  const { causes } = await crm.failedTurns();
+  expect(causes.map(({ known, count }) => `${known?.id} ${count}`).sort()).toEqual([
+    'credential-expired 1',
+    'rate-limited 2',
+    'undefined 2',
+  ]);
+});
+
+it('prints the cause, the retry advice and the next step for runs and for turns', async () => {
+  const [ofRuns, ofTurns] = (await prose('failures')).split('5 actor turns failed');
+  for (const text of [ofRuns, ofTurns])
+    expect(text).toMatch(
+      /with 3 causes.*triage: dependency.*rate-limited: .*after a delay\. Next: Give/,
+    );
+  expect(ofRuns).toMatch(/also: .*customer alice/);
+  expect(await prose('failures', '--group-by', 'message')).toMatch(
+    /^5 runs failed.*?with 5 causes/,
+  );
+  expect(await prose('runs', 'show', runs[4])).toMatch(/cause The token.*next Renew it/);
+});
+
+it('keeps the groups of --json unless likeness is requested', async () => {
+  const listed = async (...args: string[]) =>
+    JSON.parse(await skein('failures', '--workflow', 'sync', '--json', ...args));
+  expect(await listed()).toHaveLength(5);
+  expect(await listed('--group-by', 'likeness')).toMatchObject([
+    { known: null },
+    { known: { id: 'rate-limited' } },
+    { triage: 'access' },
+  ]);
+});
+
+it('explains a known failure by its ID, and a code with its playbook entry', async () => {
+  expect(await prose('explain', 'agent-loop')).toMatch(
+    /^agent-loop: The agent kept.*Triage: model.* 1\. Read/,
+  );
+  expect(JSON.parse(await skein('explain', 'TOKEN_EXPIRED', '--json'))).toMatchObject({
+    triage: 'access',
+    playbook: { steps: expect.any(Array) },
+  });
+  expect((await skeinInProcess(['explain', 'agent-lop'], dataDir)).stderr).toContain('agent-loop');
+});

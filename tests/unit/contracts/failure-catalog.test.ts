@@ -1,0 +1,108 @@
+import { describe, expect, it } from 'vitest';
+import { QUOTING_CODES } from '../../../contracts/failures/diagnosis.ts';
+import {
+  CATALOG_PARTS,
+  diagnosisOf,
+  ERROR_TABLE,
+  FAILURE_CATALOG,
+  type Grouping,
+  groupFailures,
+  MAST_MODES,
+  otherWordings,
+  PLAYBOOK,
+  TRIAGE,
+} from '../../../contracts/index.ts';
+import { labelledMessages, qualityOf } from '../../support/grouping-quality.ts';
+import { REPRODUCTIONS } from '../../support/known-failures.ts';
+
+describe('the catalog of known failures', () => {
+  it('has at least 60 entries, each with a run that causes it', () => {
+    const ids = Object.values(CATALOG_PARTS).flatMap(Object.keys);
+    expect(ids.length).toBeGreaterThanOrEqual(60);
+    expect(ids.toSorted()).toEqual(Object.keys(REPRODUCTIONS).sort());
+  });
+
+  it('gives each entry a cause and a next step in whole sentences, and a way to match', () => {
+    for (const [id, { cause, next, wording, statuses, codes = [] }] of Object.entries(
+      FAILURE_CATALOG,
+    )) {
+      expect(id).toMatch(/^[a-z]+(-[a-z]+)+$/);
+      for (const text of [cause, next]) expect(text, id).toMatch(/^[A-Z].{15,}\.$/);
+      expect(wording ?? statuses ?? codes[0], id).toBeDefined();
+      expect(
+        codes.filter((code) => QUOTING_CODES.has(code)),
+        id,
+      ).toEqual([]);
+    }
+  });
+
+  it('gives every error code a triage label that has a playbook entry', () => {
+    expect(Object.keys(TRIAGE).sort()).toEqual(Object.keys(ERROR_TABLE).sort());
+    expect(new Set(Object.values(TRIAGE))).toEqual(new Set(Object.keys(PLAYBOOK)));
+  });
+
+  it('has the 5, 6 and 3 modes of the three categories of MAST', () => {
+    const categories = Map.groupBy(Object.keys(MAST_MODES), (mode) => mode.slice(0, 4));
+    expect([...categories.values()].map(({ length }) => length)).toEqual([5, 6, 3]);
+  });
+
+  it.each([
+    ['a name of a tool', 'TOOL_THREW', 'ENOENT threw Error: no contact'],
+    ['a name of a step', 'SERVICE_FAILED', 'step ratelimited: model small failed: unknown'],
+    ['a URL', 'TOOL_THREW', 'sync threw Error: https://docs.test/rate-limit-exceeded has no title'],
+    ['a number that is no status', 'TOOL_THREW', 'sync threw Error: order 429 has no items'],
+    ['a count at the start', 'TOOL_THREW', 'sync threw Error: 500 rows are invalid'],
+    ['an input that Skein quotes', 'INPUT_INVALID', 'found "too many requests", expected a number'],
+  ])('takes %s for no known failure', (_, code, message) => {
+    expect(diagnosisOf(code, message)).toEqual({ triage: TRIAGE[code], known: null });
+  });
+
+  it('has no label for the code of a newer release', () => {
+    for (const code of ['NEWER_CODE', 'constructor'])
+      expect(diagnosisOf(code, '')).toEqual({ triage: null, known: null });
+  });
+});
+
+describe('the grouping of failures', () => {
+  const group = (messages: readonly string[], grouping: Grouping) =>
+    groupFailures(messages, (message) => ({ place: '', code: 'TOOL_THREW', message }), grouping);
+
+  it('prefers an exact match to an earlier group that is only alike', () => {
+    const short = 'cannot reserve seat 4 on the flight';
+    const [window, aisle] = ['window', 'aisle'].map((kind) => `${short}: ${kind}`);
+    // The short message is like both of the others, which are unlike each other.
+    expect(group([window, aisle], 'likeness')).toHaveLength(2);
+    expect(group([aisle, short], 'likeness')).toHaveLength(1);
+    const again = aisle.replace('4', '9');
+    expect(group([window, aisle, short, again], 'likeness')).toEqual([
+      [window, short],
+      [aisle, again],
+    ]);
+  });
+
+  it('groups other wordings only by likeness, and lists them', () => {
+    const messages = ['read ECONNRESET', 'socket hang up', 'read ECONNRESET'];
+    expect(group(messages, 'message')).toHaveLength(2);
+    expect(group(messages, 'likeness')).toEqual([messages]);
+    expect(otherWordings(messages)).toEqual(['socket hang up']);
+  });
+
+  it('separates known failures whose messages differ only in a number', () => {
+    const messages = [401, 429].map((status) => `Request failed with status code ${status}`);
+    expect(group(messages, 'message')).toHaveLength(2);
+  });
+
+  it('never joins the failures of two places', () => {
+    const facts = (place: string) => ({ place, code: 'TOOL_THREW', message: 'socket hang up' });
+    expect(groupFailures(['acme', 'initech'], facts, 'likeness')).toHaveLength(2);
+  });
+
+  it.each(['development', 'held-out', 'reported'])(
+    'has a precision of 0.95 at a recall of 0.8 on the %s messages',
+    (name) => {
+      const { precision, recall } = qualityOf(labelledMessages(name), 'likeness');
+      expect(precision).toBeGreaterThanOrEqual(0.95);
+      expect(recall).toBeGreaterThanOrEqual(0.8);
+    },
+  );
+});
