@@ -100,3 +100,6 @@ export const loadEvolution = () => import('./evolution/evolve.ts');
 
 /** Loads the planning of goals, which is a client of a node and provides no hooks to it. */
 export const loadPlanning = () => import('./planning/goals.ts');
+
+/** Loads the scoring of planners, which is a client of a node too. */
+export const loadPlannerTrials = () => import('./planning/planner-trials.ts');

@@ -62,6 +62,7 @@ export {
 export type { PublishOptions } from './registry/publication.ts';
 export { type RegistryEntry, type RegistryTrust, SkillRegistry } from './registry/registry.ts';
 export { RegistryReplica } from './registry/replica.ts';
+export { isSignificant } from './registry/sequential-test.ts';
 export { mergeStoredSkills, type StoredSkill } from './registry/stored-skill.ts';
 export { type Comparison, compareVersions, type Sample } from './registry/version-comparison.ts';
 export {

@@ -36,7 +36,8 @@ export async function goalOptionsOf(
   });
 }
 
-async function profileOf({
+/** Reads `--profile`. Fails with an error of its file, or if the user declines it. */
+export async function profileOf({
   profile: file,
   yes = false,
 }: RunOptions): Promise<Result<AgentProfile | undefined>> {

@@ -227,6 +227,13 @@ function addPromotions(skills: CliCommand): void {
     .add('promote', 'Make a version the default if run receipts show it is better')
     .example('skein skills promote greeter@0.2.0 --dry-run')
     .argument('<skill>', 'NAME@VERSION')
+    .option(
+      '--goals <file>',
+      'compare planners by running their plans for these goals (JSON Lines)',
+    )
+    .option('--profile <file>', 'agent profile under which the goals are planned and run')
+    .option('--yes', 'use the profile, and run what a model plans, without asking')
+    .onlyWith('--goals', ['--profile', '--yes'])
     .option('--dry-run', 'compare the versions without promoting')
     .option('--force <reason>', 'promote regardless of the comparison, and record this reason')
     .handle(async (options: PromoteOptions, skill: string) =>

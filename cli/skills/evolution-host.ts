@@ -1,6 +1,6 @@
 /** Lets an evolution execute runs on the nodes of a data directory. */
 import { resolve, sep } from 'node:path';
-import type { ControlClient, RunAnswer } from '../../api/control/client.ts';
+import type { ControlClient, ControlRun, RunAnswer } from '../../api/control/client.ts';
 import { isInCluster } from '../../cluster/index.ts';
 import {
   DEFAULT_TENANT,
@@ -8,6 +8,7 @@ import {
   printable,
   type Result,
   type SkeinError,
+  type StructuredOutcome,
   sleep,
   valueIn,
 } from '../../contracts/index.ts';
@@ -25,25 +26,33 @@ type ListedWorker = Awaited<ReturnType<EvolutionHost['workers']>>[number] & {
   readonly tenant: string;
 };
 
+interface ScoringHost extends EvolutionHost {
+  /** Like `execute`, for any request. */
+  readonly run: (
+    request: ControlRun,
+    isFatal?: (error: SkeinError) => boolean,
+  ) => Promise<StructuredOutcome>;
+}
+
 /** Prints progress, with paths relative to the working directory. */
 export const note = (line: string): void =>
   printNote(printable(line.replace(` ${resolve()}${sep}`, ' ')));
 
 /** Runs go through the group, if there is one, so that they survive the restart of a node. */
-export async function hostOf([{ ask }]: NodeClients, data: string): Promise<EvolutionHost> {
+export async function hostOf([{ ask }]: NodeClients, data: string): Promise<ScoringHost> {
   const client = clientOf(data);
   const isRunning = (await findRunning(data, client)) !== undefined;
   if (!isRunning && isInCluster(data)) {
     const reason = 'scoring needs the cluster; start it with `skein up`';
     valueIn(failure('NODE_UNREACHABLE', { endpoint: data, reason }));
   }
+  const run: ScoringHost['run'] = async (request, isFatal) => {
+    if (isRunning) return valueIn(await patiently(() => follow(client, request, isFatal))).outcome;
+    return (await ask<RunAnswer>('/v1/runs', request)).outcome;
+  };
   return {
-    execute: async (plan, input, isFatal) => {
-      const request = { target: { kind: 'plan', plan }, input } as const;
-      if (isRunning)
-        return valueIn(await patiently(() => follow(client, request, isFatal))).outcome;
-      return (await ask<RunAnswer>('/v1/runs', request)).outcome;
-    },
+    run,
+    execute: (plan, input, isFatal) => run({ target: { kind: 'plan', plan }, input }, isFatal),
     receipt: async (run) => {
       const query = { kind: 'receipt', run };
       return isRunning

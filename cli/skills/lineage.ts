@@ -117,7 +117,8 @@ export async function lineageCommand(name: string, { data, json }: GlobalOptions
 
 function linesOf(evaluation: Evaluation): readonly string[] {
   const { evaluator, examples, correct, correctBefore, replicas, operators, proposal } = evaluation;
-  const score = `${correct} of ${examples} correct, up from ${correctBefore}; ${replicas} replicas; evaluator ${evaluator.slice(0, 12)}`;
+  const before = correct > correctBefore ? `up from ${correctBefore}` : 'as before';
+  const score = `${correct} of ${examples} correct, ${before}; ${counted(replicas, 'replica')}; evaluator ${evaluator.slice(0, 12)}`;
   const lines = [score];
   const confirmed = Object.entries(operators ?? {}).map(([name, count]) => `${count} by ${name}`);
   if (operators) lines.push(printable(`outputs confirmed: ${confirmed.join(', ')}`));

@@ -1,4 +1,4 @@
-/** `skein skills promote`: chooses a skill's default version, based on run receipts. */
+/** `skein skills promote`: chooses a skill's default version, based on run receipts or, for a planner, on its plans. */
 
 import { hash } from 'node:crypto';
 import { verifyReceipt } from '../../bin/verify-receipt.mjs';
@@ -8,6 +8,7 @@ import type { Receipt } from '../../runtime/index.ts';
 import {
   type Comparison,
   compareVersions,
+  type Evaluation,
   PROMOTION_RECEIPTS_MAX,
   type Sample,
 } from '../../skills/index.ts';
@@ -32,74 +33,121 @@ import {
   type Version,
   whyDisputed,
 } from './lineage.ts';
+import { compareAsPlanners, type PlannerOptions } from './promote-planner.ts';
 import { registryReport, versionIn } from './registry.ts';
 
-export interface PromoteOptions extends GlobalOptions {
+export interface PromoteOptions
+  extends GlobalOptions,
+    Partial<Pick<PlannerOptions, 'goals' | 'profile' | 'yes'>> {
   /** The reason for promoting regardless of the comparison. */
   readonly force?: string;
   readonly dryRun?: boolean;
 }
 
+/** What the comparison of two versions has found. */
+interface Evidence {
+  readonly comparison: Pick<Comparison, 'verdict' | 'why'>;
+  readonly receipts: Readonly<Record<string, string>>;
+  readonly evaluation?: Evaluation;
+  /** Why even `--force` cannot promote the candidate. */
+  readonly refusal?: string;
+  /** What to do if the candidate is not promoted. */
+  readonly advice?: string;
+}
+
 export const promoteCommand = (named: string, options: PromoteOptions) =>
-  withNodes({ ...options, changes: !options.dryRun }, async (nodes) => {
-    const { force, dryRun, json, data } = options;
-    const { name, version } = valueIn(await versionIn(named));
-    const refuse = async (reason: string): Promise<never> => {
-      if (!dryRun) await countRefusal(nodes);
-      return valueIn(failure('PROMOTION_REFUSED', { skill: named, reason }));
-    };
-    if (force?.trim() === '')
-      valueIn(
-        failure('ARGUMENT_INVALID', {
-          argument: '--force',
-          found: 'nothing',
-          expected: 'a reason',
-        }),
-      );
-    const held = valueIn(await registryReport(options)).entries.filter(
-      (each) => each.name === name && each.contentHash !== null && each.yanked === null,
-    ) as readonly Version[];
-    const candidate = held.find((each) => each.version === version);
-    if (!candidate) return valueIn(failure('SKILL_NOT_FOUND', { skill: named }));
-    let last = lineageOf(name, data).at(-1);
-    if (last?.said.contentHash === candidate.contentHash) return printPromotion(last, json);
-    const disputed = await whyDisputed(nodes, candidate.contentHash);
-    if (disputed) await refuse(disputed);
-    const inUse = last?.said ?? held.findLast((each) => each !== candidate);
-    const { receipts = {}, comparison } = inUse ? await compare(inUse, candidate, nodes, data) : {};
-    if (comparison && inUse && !json) show(comparison, [inUse.version, version]);
-    const isChosen = !comparison || comparison.verdict === 'better' || force !== undefined;
-    if (comparison?.contradictions)
-      await refuse(`its replicas disagreed on ${comparison.contradictions} inputs`);
-    if (!isChosen || dryRun) {
-      if (!dryRun) await countRefusal(nodes);
-      if (json) printJson({ comparison, generation: null });
-      const current = last?.said.version ?? 'the highest version until one is promoted';
-      printNote(wrap(`Not promoted. ${name} still resolves to ${current}.`, 2));
-      if (comparison && comparison.candidate.agreed < 1)
-        printNote(
-          `If the new outputs are right: skein skills evolve ${name} ${named} --examples FILE`,
+  withNodes(
+    { ...options, changes: !options.dryRun || options.goals !== undefined },
+    async (nodes) => {
+      const { force, dryRun, json, data, goals } = options;
+      const { name, version } = valueIn(await versionIn(named));
+      const refuse = async (reason: string): Promise<never> => {
+        if (!dryRun) await countRefusal(nodes);
+        return valueIn(failure('PROMOTION_REFUSED', { skill: named, reason }));
+      };
+      if (force?.trim() === '')
+        valueIn(
+          failure('ARGUMENT_INVALID', {
+            argument: '--force',
+            found: 'nothing',
+            expected: 'a reason',
+          }),
         );
-      else if (comparison?.verdict === 'not enough evidence')
-        printNote(
-          comparison.inputs < 10
-            ? 'Run both versions on at least 10 identical inputs, or override with --force REASON.'
-            : 'Run both versions on more inputs, or override with --force REASON.',
-        );
-      return isChosen ? 0 : 1;
-    }
-    if (inUse && !last) last = await recordFirst(nodes, inUse);
-    const found = comparison ? `${comparison.verdict}: ${comparison.why}` : 'the first';
-    const why = force === undefined ? found : `forced: ${force}`.slice(0, 300);
-    const grounds = {
-      parent: last?.hash ?? null,
-      why,
-      receipts: force === undefined ? receipts : {},
-    };
-    const promoted = await recordPromotion(nodes, candidate, grounds);
-    await shareChange(data, `promotions/${name}`);
-    return printPromotion(promoted, json, { comparison });
-  });
+      const held = valueIn(await registryReport(options)).entries.filter(
+        (each) => each.name === name && each.contentHash !== null && each.yanked === null,
+      ) as readonly Version[];
+      const candidate = held.find((each) => each.version === version);
+      if (!candidate) return valueIn(failure('SKILL_NOT_FOUND', { skill: named }));
+      let last = lineageOf(name, data).at(-1);
+      if (last?.said.contentHash === candidate.contentHash) return printPromotion(last, json);
+      const disputed = await whyDisputed(nodes, candidate.contentHash);
+      if (disputed) await refuse(disputed);
+      const inUse = last?.said ?? held.findLast((each) => each !== candidate);
+      if (!inUse && goals !== undefined) {
+        const problem = { found: `no other version of ${name}`, expected: 'one to compare with' };
+        valueIn(failure('ARGUMENT_INVALID', { argument: '--goals', ...problem }));
+      }
+      const evidence: Evidence | undefined =
+        inUse &&
+        (goals === undefined
+          ? await compareAsSkills(inUse, candidate, nodes, options)
+          : await compareAsPlanners([inUse, candidate], nodes, { ...options, goals }));
+      const { receipts = {}, comparison, evaluation, refusal, advice } = evidence ?? {};
+      if (comparison && !json) printLine(wrap(`${bold(comparison.verdict)}: ${comparison.why}`, 2));
+      const isChosen = !comparison || comparison.verdict === 'better' || force !== undefined;
+      if (refusal) await refuse(refusal);
+      if (!isChosen || dryRun) {
+        if (!dryRun) await countRefusal(nodes);
+        if (json) printJson({ comparison, generation: null });
+        const current = last?.said.version ?? 'the highest version until one is promoted';
+        printNote(wrap(`Not promoted. ${name} still resolves to ${current}.`, 2));
+        if (advice) printNote(advice);
+        return isChosen ? 0 : 1;
+      }
+      if (inUse && !last) last = await recordFirst(nodes, inUse);
+      const found = comparison ? `${comparison.verdict}: ${comparison.why}` : 'the first';
+      const why = force === undefined ? found : `forced: ${force}`.slice(0, 300);
+      const grounds = {
+        parent: last?.hash ?? null,
+        why,
+        receipts: force === undefined ? receipts : {},
+        ...(evaluation && force === undefined && { evaluation }),
+      };
+      const promoted = await recordPromotion(nodes, candidate, grounds);
+      await shareChange(data, `promotions/${name}`);
+      return printPromotion(promoted, json, { comparison });
+    },
+  );
+
+async function compareAsSkills(
+  inUse: Version,
+  candidate: Version,
+  nodes: NodeClients,
+  { data, json }: GlobalOptions,
+): Promise<Evidence> {
+  const { receipts, comparison } = await compare(inUse, candidate, nodes, data);
+  if (!json) show(comparison, [inUse.version, candidate.version]);
+  const { contradictions } = comparison;
+  const advice = adviceAfter(comparison, candidate);
+  return {
+    comparison,
+    receipts,
+    ...(contradictions > 0 && { refusal: `its replicas disagreed on ${contradictions} inputs` }),
+    ...(advice && { advice }),
+  };
+}
+
+function adviceAfter(
+  { verdict, inputs, candidate }: Comparison,
+  { name, version }: Version,
+): string | undefined {
+  if (candidate.agreed < 1)
+    return `If the new outputs are right: skein skills evolve ${name} ${name}@${version} --examples FILE`;
+  if (verdict !== 'not enough evidence') return undefined;
+  return inputs < 10
+    ? 'Run both versions on at least 10 identical inputs, or override with --force REASON.'
+    : 'Run both versions on more inputs, or override with --force REASON.';
+}
 
 /**
  * Compares the versions by the receipts of the skill's latest runs. Each receipt is verified
@@ -150,10 +198,7 @@ async function compare(inUse: Version, candidate: Version, nodes: NodeClients, d
   return { receipts, comparison: compareVersions(before, after) };
 }
 
-function show(
-  { verdict, why, inputs, inUse, candidate }: Comparison,
-  versions: readonly string[],
-): void {
+function show({ inputs, inUse, candidate }: Comparison, versions: readonly string[]): void {
   const both = [inUse, candidate];
   const rows = (['finished', 'reproducible', 'agreed', 'lean', 'score'] as const).map((factor) => [
     factor,
@@ -162,5 +207,4 @@ function show(
   if (inUse.hollow ?? candidate.hollow)
     rows.push(['answers', ...both.map(({ hollow = '' }) => hollow)]);
   if (inputs > 0) printTable([['', ...versions], ...rows], { right: [1, 2] });
-  printLine(wrap(`${bold(verdict)}: ${why}`, 2));
 }

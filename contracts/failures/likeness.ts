@@ -75,8 +75,5 @@ export function areAlike(one: Gist, other: Gist): boolean {
     one.keywords.filter((word) => !other.words.has(word)).length,
     other.keywords.filter((word) => !one.words.has(word)).length,
   ];
-  return (
-    Math.min(...own) === 0 &&
-    Math.max(...own) * SHARED_PER_ADDITION <= shared
-  );
+  return Math.min(...own) === 0 && Math.max(...own) * SHARED_PER_ADDITION <= shared;
 }

@@ -74,8 +74,16 @@ that are in a group. These are the figures for the model-labelled messages in \`
     table(
       ['Messages', 'Precision', 'Recall'],
       [
-        ['97 that were held out from tuning, but written by the author of the catalog', '0.99', '0.93'],
-        ['17 from public issues, mostly without an HTTP status, before the catalog had them', '1.00', '0.17'],
+        [
+          '97 that were held out from tuning, but written by the author of the catalog',
+          '0.99',
+          '0.93',
+        ],
+        [
+          '17 from public issues, mostly without an HTTP status, before the catalog had them',
+          '1.00',
+          '0.17',
+        ],
       ],
     ),
     'So a new wording from a service usually appears as a cause of its own, and without an explanation, unless its error has a `status`.',

@@ -22,7 +22,7 @@ import {
 import type { Verifiers } from './verified-calls.ts';
 
 export { whyNotOnWorkers } from './agreement.ts';
-export { skillFoldersAt } from './candidates.ts';
+export { skillFoldersAt, whyNotScorable } from './candidates.ts';
 export { examplesIn, readExamples } from './examples.ts';
 
 export interface EvolutionOptions extends Verifiers {

@@ -43,6 +43,7 @@ const check = checker(
 export async function readExamples(
   file: string,
   hasOracle: boolean,
+  kind: 'calls' | 'goals' = 'calls',
 ): Promise<Result<readonly Example[]>> {
   const text = await readBounded(file, LIMITS.examplesBytes);
   const entries = text.ok ? entriesIn(text.value, file) : text;
@@ -66,7 +67,10 @@ export async function readExamples(
     const stated = [example.output, example.error].filter((each) => each !== undefined).length;
     if (stated === 2) return invalid('both `output` and `error`', 'one of them');
     if (stated === 0 && !hasOracle)
-      return invalid('only an input', '`output` or `error` as well, or the option --oracle');
+      return invalid(
+        'only an input',
+        `\`output\` or \`error\` as well${kind === 'calls' ? ', or the option --oracle' : ''}`,
+      );
     const key = canonicalJson(example.input);
     const earlier = byInput.get(key);
     if (earlier && expectationOf(earlier) !== expectationOf(example))

@@ -4,6 +4,7 @@
  * which of two outputs is right, so the version in use is assumed to be correct.
  */
 import { hash } from 'node:crypto';
+import { isSignificant } from './sequential-test.ts';
 
 /** One call, as its run receipt records it. */
 export interface Sample {
@@ -53,14 +54,6 @@ type Pair = readonly [own: Calls, other: Calls];
 const EMPTY = new Set(['null', '""', '[]', '{}'].map((text) => hash('sha256', text)));
 /** Smaller differences in CPU time are measurement noise. */
 const LEANER = { ratio: 1.25, ms: 2 };
-/**
- * The threshold of Wald's sequential test of "wins 75% of the time" against "wins 50%". For equal
- * versions, the odds reach it with probability at most 1/40, however often they are checked
- * (Ville's inequality). Two such tests give a 5% error rate. Ten consecutive wins reach it.
- */
-const ODDS = 40;
-const isSignificant = (wins: number, losses: number): boolean =>
-  wins * Math.log(1.5) + losses * Math.log(0.5) >= Math.log(ODDS);
 
 /**
  * Compares a candidate with the version in use. A candidate that loses on any input is never

@@ -115,7 +115,9 @@ export const REPRODUCTIONS: Readonly<Record<string, Reproduction>> = {
     message: 'Signature expired: 20270101T100000Z is now earlier than 20270101T101500Z',
   },
   'credential-rejected': refusal(401, 'invalid x-api-key'),
-  'permission-missing': { tool: () => Promise.reject(Object.assign(new Error('no'), { status: 403 })) },
+  'permission-missing': {
+    tool: () => Promise.reject(Object.assign(new Error('no'), { status: 403 })),
+  },
   'rate-limited': refusal(
     429,
     'Rate limit reached for gpt-4o in organization org-1 on tokens per min (TPM): Limit 30000, Used 29937, Requested 385.',

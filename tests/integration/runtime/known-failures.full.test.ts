@@ -61,7 +61,10 @@ beforeAll(async () => {
   const effects = files.write('effects.yaml', JSON.stringify({ llm }));
   node = await workflowNode({
     effects: valueIn(await readEffects(effects)),
-    tools: { work: { effects: 'idempotent', run: () => work() }, once: { effects: 'once', run: () => work() } },
+    tools: {
+      work: { effects: 'idempotent', run: () => work() },
+      once: { effects: 'once', run: () => work() },
+    },
   });
 });
 afterAll(async () => {
@@ -122,7 +125,11 @@ function reproduce(id: string, how: Reproduction): Promise<StructuredOutcome> {
   if (how.special === 'budget') return runPlan([ask(), ask()], { budget: { attempts: 1 } });
   if (how.special === 'node-limit')
     return runPlan([ask({ model: 'rare' }), ask({ model: 'rare' })]);
-  return callTool(() => new Promise(() => undefined), '10ms', how.special === 'slow-once' ? 'once' : 'work');
+  return callTool(
+    () => new Promise(() => undefined),
+    '10ms',
+    how.special === 'slow-once' ? 'once' : 'work',
+  );
 }
 
 it.each(Object.entries(REPRODUCTIONS))('explains a run as %s', async (id, how) => {
