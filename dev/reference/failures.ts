@@ -86,7 +86,7 @@ that are in a group. These are the figures for the model-labelled messages in \`
         ],
       ],
     ),
-    'So a new wording from a service usually appears as a cause of its own, and without an explanation, unless its error has a `status`.',
+    'So a new wording from a service usually appears as a cause of its own, and without an explanation, unless the message names an HTTP status.',
     '## Playbook',
     'Every error code has a triage label, which says who can end the failure. The label of a known failure takes precedence.',
     ...playbook(),
