@@ -222,6 +222,7 @@ export const TRIAGE: Readonly<Record<ErrorCode, TriageLabel>> = {
   RELEASE_REFUSED: 'integrity',
   NODE_KEY_UNUSABLE: 'integrity',
   RUN_CANCELLED: 'deliberate',
+  GUARD_BLOCKED: 'deliberate',
   APPROVAL_DENIED: 'deliberate',
   ACTOR_PAUSED: 'deliberate',
   TENANT_SUSPENDED: 'deliberate',
