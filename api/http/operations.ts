@@ -58,7 +58,7 @@ import { retryWithinQuotas, withinQuotas } from './run-quotas.ts';
 import { RUN_RESULT_OPERATIONS } from './run-results.ts';
 import { RUN_SEARCH_OPERATIONS } from './run-search.ts';
 import { RUN_STREAM_OPERATIONS } from './run-streams.ts';
-import { RunSchema, type RunView, viewOf } from './run-views.ts';
+import { explainedViewOf, RunSchema, type RunView } from './run-views.ts';
 import { SCHEDULE_OPERATIONS } from './schedules.ts';
 import { SKILL_OPERATIONS } from './skills.ts';
 import { TENANT_HEALTH } from './tenant-health.ts';
@@ -155,7 +155,7 @@ const runView = async (
   run: string,
 ): Promise<Result<RunView>> => {
   const found = await tenantRun(request, run);
-  return found.ok ? success(viewOf(found.value)) : found;
+  return found.ok ? success(explainedViewOf(found.value)) : found;
 };
 
 /** Reads a run that the request has started. */
@@ -263,7 +263,7 @@ const OPERATIONS: readonly Operation[] = [
         return started.ok ? success({ id: started.value }) : started;
       }
       const report = await startAndReport(request);
-      return report.ok ? success(viewOf(report.value)) : report;
+      return report.ok ? success(explainedViewOf(report.value)) : report;
     },
   }),
   operation('forecastPlan', {
@@ -317,7 +317,7 @@ const OPERATIONS: readonly Operation[] = [
       const { waitMs, latest } = request.query;
       if (!waitMs && !latest) return runView(request, request.name);
       const found = await awaitedRun(request, request.name, waitMs);
-      return found.ok ? success(viewOf(found.value)) : found;
+      return found.ok ? success(explainedViewOf(found.value)) : found;
     },
   }),
   ...RUN_RESULT_OPERATIONS,

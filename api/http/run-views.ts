@@ -411,10 +411,16 @@ export function viewOf(report: RunReport): RunView {
             code,
             detail: detailOf({ code, message: error }),
             ...(report.stack && { stack: report.stack }),
-            ...diagnosisOf(code, detailOf({ code, message: error })),
           },
     forkOf: report.forkOf && { run: report.forkOf.run, from: report.forkOf.from },
     input: report.input,
     ...(output === undefined ? {} : { output }),
   };
+}
+
+/** Like `viewOf`, but also explains the error, as the operations that return a whole run do. */
+export function explainedViewOf(report: RunReport): RunView {
+  const view = viewOf(report);
+  const { error } = view;
+  return error ? { ...view, error: { ...error, ...diagnosisOf(error.code, error.detail) } } : view;
 }
