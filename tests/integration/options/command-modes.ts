@@ -178,6 +178,7 @@ export const VALUES = {
   '--error-code': 'NONE',
   '--faults': 'none',
   '--for': '9s',
+  '--group-by': 'message',
   '--input': '{"name":"Grace","title":"Dr"}',
   '--label': 'team=none',
   '--latency-threshold': '250ms',
@@ -212,6 +213,9 @@ export const VALUES = {
 };
 
 const ACCEPTED_JOB = { '--detach': 'a job that the node accepts, as in bulk-actions.test.ts' };
+const WORDINGS = {
+  '--group-by': 'two wordings of a failure, as in explained-failures.full.test.ts',
+};
 
 /** The flags whose effect needs a situation that a mode does not create, each with that situation. */
 export const NOT_SHOWN: Record<string, Record<string, string>> = {
@@ -240,6 +244,8 @@ export const NOT_SHOWN: Record<string, Record<string, string>> = {
       'comparing numbers, as in operator-views.full.test.ts',
     ]),
   ),
+  failures: WORDINGS,
+  'failures --rules': WORDINGS,
   'slo dashboard': { '--json': 'none: the dashboard is JSON' },
   audit: { '--here': 'a second node' },
   'audit --report': { '--here': 'a second node' },
