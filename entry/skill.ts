@@ -294,8 +294,11 @@ export interface PassageQuery {
   readonly query?: string;
   /** The embedding of the query, if the passages came with their own. */
   readonly vector?: readonly number[];
-  /** Default: `hybrid`, which combines the other two, or `vector` if there is no `query`. */
-  readonly mode?: 'hybrid' | 'vector' | 'keyword';
+  /**
+   * Default: `hybrid`, which combines `vector` and `keyword`, or `vector` if there is no `query`.
+   * `conversation` suits the turns of a conversation.
+   */
+  readonly mode?: 'hybrid' | 'vector' | 'keyword' | 'conversation';
   /** Only passages whose metadata has these values are searched. */
   readonly where?: { readonly [name: string]: string | number | boolean };
   /** The maximum number of passages; default 10, at most 1,000. */
@@ -476,8 +479,10 @@ export interface SkillContext {
     readonly recall: (wanted: {
       readonly agent: string;
       readonly goal?: string;
-      /** Default: `hybrid`. The other modes rank by one search alone. */
-      readonly mode?: 'hybrid' | 'vector' | 'keyword';
+      /** Default: `hybrid`. `vector` and `keyword` rank by one search alone, and `conversation` suits the turns of a conversation. */
+      readonly mode?: 'hybrid' | 'vector' | 'keyword' | 'conversation';
+      /** Keeps this agent's facts in the named memory backend from now on. Fails if it has facts in another one. */
+      readonly backend?: string;
       /** The token limit of the result's `text`; default 1,000. */
       readonly maxTokens?: number;
       /** The maximum number of facts besides the pinned ones; default 20, at most 1,000. */

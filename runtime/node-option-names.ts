@@ -51,6 +51,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     hosts: optionsOfSchema(hosts),
     memory: optionsOfSchema(memory),
     memoryBackend: true,
+    memoryReranker: true,
   }),
   memoryBackends: true,
   actorGrants: optionsOfSchema(GrantSchema),

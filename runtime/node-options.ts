@@ -130,6 +130,8 @@ export interface EffectSettings {
   readonly memory?: EffectsFile['memory'];
   /** Where they are stored: `default`, `in-memory`, or a name in the option `memoryBackends`. */
   readonly memoryBackend?: string;
+  /** The model under `llm` that orders the best results of a search of them. */
+  readonly memoryReranker?: string;
 }
 
 /** The timing of a node's lease, and whether the shared state can lose it. */

@@ -575,6 +575,7 @@ export class NodeParts {
       local: { journal: opened.stores.journal, runs: this.localIndex },
       runControl: this.clusterRuns ?? this.#localControl,
       halted: halts.judge,
+      activeFormat: () => opened.stores.activeFormat?.(),
       isAssembled: () => this.schedules !== undefined,
       policy: rules,
       isDecidedHere: (invocation) => isDecidedHere(rules, invocation),

@@ -115,6 +115,13 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
       found: backend,
       expected: `one of ${backends.join(', ')}`,
     });
+  const reranker = options.effects?.memoryReranker;
+  if (reranker !== undefined && !Object.hasOwn(options.effects?.llm ?? {}, reranker))
+    return failure('ARGUMENT_INVALID', {
+      argument: 'effects.memoryReranker',
+      found: reranker,
+      expected: 'the name of a model under `llm`',
+    });
   const hosts = options.effects?.hosts && flawOfHosts(options.effects.hosts);
   if (hosts) return failure('ARGUMENT_INVALID', { argument: 'effects', ...hosts });
   const terms = options.terms && checkTerms(options.terms);

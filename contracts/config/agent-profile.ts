@@ -64,6 +64,14 @@ export const AgentProfileSchema = Type.Object(
             maxLength: 64,
             description: 'The agent that owns the memory.',
           }),
+          backend: Type.Optional(
+            Type.String({
+              minLength: 1,
+              maxLength: 200,
+              description:
+                'Where the agent’s facts are stored: `default`, `in-memory`, or a name in the node option `memoryBackends`.',
+            }),
+          ),
         },
         {
           ...closed,

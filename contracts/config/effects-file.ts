@@ -218,6 +218,13 @@ export const EffectsFileSchema = Type.Object(
         },
       ),
     ),
+    memoryReranker: Type.Optional(
+      Type.String({
+        minLength: 1,
+        description:
+          'The model under `llm` that orders the 50 best results of a search of memories and indexes. Its `url` is that of a `rerank` API.',
+      }),
+    ),
     memoryBackend: Type.Optional(
       Type.String({
         minLength: 1,

@@ -9,7 +9,7 @@ const GOAL_LENGTH = 100_000;
 const agent = Type.String({ minLength: 1, maxLength: 64 });
 const text = Type.String({ pattern: '\\S', maxLength: LIMITS.memoryTextLength });
 const limit = Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000 }));
-const mode = Type.Optional(Type.Enum(['hybrid', 'vector', 'keyword']));
+const mode = Type.Optional(Type.Enum(['hybrid', 'vector', 'keyword', 'conversation']));
 /** The last millisecond of the year 9999. */
 const LATEST_MS = 253_402_300_799_999;
 const ids = Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: 100 });
@@ -36,6 +36,7 @@ const isRecall = fits(
       mode,
       maxTokens: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000_000 })),
       limit,
+      backend: Type.Optional(Type.String({ minLength: 1, maxLength: 200 })),
     },
     closed,
   ),
@@ -112,7 +113,7 @@ const CALLS = {
   recall: {
     isOne: isRecall,
     shape:
-      '{ agent, goal?, mode?, maxTokens?, limit? }, with the mode hybrid, vector or keyword, and a limit of at most 1,000',
+      '{ agent, goal?, mode?, maxTokens?, limit?, backend? }, with the mode hybrid, vector, keyword or conversation, and a limit of at most 1,000',
   },
   forget: { isOne: isForget, shape: '{ agent, ids }, with at most 100 IDs' },
   index: {
@@ -122,7 +123,7 @@ const CALLS = {
   search: {
     isOne: isSearch,
     shape:
-      '{ agent, query?, vector?, mode?, where?, limit? }, with a query or a vector, the mode hybrid, vector or keyword, and a limit of at most 1,000',
+      '{ agent, query?, vector?, mode?, where?, limit? }, with a query or a vector, the mode hybrid, vector, keyword or conversation, and a limit of at most 1,000',
   },
   unindex: { isOne: isUnindex, shape: '{ agent, ids }, with at most 1,000 IDs' },
 } as const;

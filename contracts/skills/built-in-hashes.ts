@@ -78,6 +78,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '57011687272045361565191296e719ce19fe76799e3c52f759af96c4bf2cd5c2',
     '36df6bd6a82abab0b1eaaf342ee21b8d493bbc5c39cf63b6ff47e1d7ed8fb01c',
     '9c05cc7bdd29961012f7662ef5276e16bf62dd1ddaedaefab6dfa13d83063046', // 454d930a
+    '32f6ee4ad87b83a7b001ae1e5224e384532cdb68f8394117b88050e49e59f465',
   ],
   'remember@1.0.0': [
     '6a4f3d7ecf394ee4289d1f1d37a6385354e65024b4bac8d98c3f7eca24a43a93', // 7ea7b46b
@@ -115,6 +116,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '620a76f2bda8461ff9d3a3ec4ad692452ad2d89f1e14b0a8c9551dd5719d0249',
     'f16214f20538e7a017987370b2b2f8b28c12f6ac8bb7e6f899b1792a91f6defd',
     'ba6861b651dcfdeaa43d4f946cca99c6329fbd718811cefd795c4e2f9c352539', // 454d930a
+    '6d6bd50d7c56acb7ebff50d3f48c790443bd9f2df816da05759809a1f13daeaa',
   ],
 };
 

@@ -10,7 +10,7 @@ import { spentOn, withTenantQuotas } from './tenant-quotas.ts';
 
 export const feature: FeatureModule = {
   openFakeMemory: fakeMemory,
-  attach: ({ node, options, ports, values, metrics, cluster, tenants, secrets }) => {
+  attach: ({ node, options, ports, values, metrics, cluster, tenants, secrets, activeFormat }) => {
     const { llm = {} } = options.effects ?? {};
     const { clock, timers, http } = ports;
     const texts = openTextWork();
@@ -29,8 +29,10 @@ export const feature: FeatureModule = {
       options,
       ports,
       log: node.system.log,
-      models,
+      models: { embed: models.embed, rerank: limited.rerank },
       texts,
+      values,
+      activeFormat,
     });
     return {
       hooks: {

@@ -1,7 +1,8 @@
 /** The metrics of model calls. */
 import type { Clock, Json, Result } from '../../contracts/index.ts';
-import type { Models, TokenUse } from '../../sandbox/index.ts';
+import type { TokenUse } from '../../sandbox/index.ts';
 import { counterOf, histogramOf, type Metrics } from '../../telemetry/index.ts';
+import type { NodeModels } from './models/rerank.ts';
 
 export function tokenCounter(metrics: Metrics | undefined): (use: TokenUse) => void {
   const tokens = metrics && counterOf(metrics.meter, 'skein_llm_tokens_total');
@@ -24,7 +25,7 @@ export interface MeasureParts {
 const USUAL_CODES = ['OK', 'SERVICE_FAILED', 'SERVICE_BUSY', 'SERVICE_REFUSED'];
 
 /** Wraps `models` so that each call is counted and timed. */
-export function withCallMetrics(models: Models, parts: MeasureParts): Models {
+export function withCallMetrics(models: NodeModels, parts: MeasureParts): NodeModels {
   const { metrics, clock, names, onCall } = parts;
   const calls = metrics && counterOf(metrics.meter, 'skein_llm_calls_total');
   const durations = metrics && histogramOf(metrics.meter, 'skein_llm_call_duration_seconds');
@@ -49,5 +50,6 @@ export function withCallMetrics(models: Models, parts: MeasureParts): Models {
     complete: (asked, signal, onText) =>
       measure(asked.model, signal, () => models.complete(asked, signal, onText)),
     embed: (asked, signal) => measure(asked.model, signal, () => models.embed(asked, signal)),
+    rerank: (asked, signal) => measure(asked.model, signal, () => models.rerank(asked, signal)),
   };
 }

@@ -24,7 +24,8 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import type { Tenant, TenantLimits } from '../../runtime/index.ts';
-import type { Completion, Models, TokenPrice } from '../../sandbox/index.ts';
+import type { Completion, TokenPrice } from '../../sandbox/index.ts';
+import { type NodeModels, pairsOf } from './models/rerank.ts';
 
 export interface QuotaParts {
   readonly values: KeyValue;
@@ -44,7 +45,7 @@ const NOTHING: ModelCost = { tokens: 0, cost: 0 };
  * Wraps `models` with a quota check. Calls additionally fail with QUOTA_EXCEEDED, or as `tenants`
  * and `values` do.
  */
-export function withTenantQuotas(models: Models, parts: QuotaParts): Models {
+export function withTenantQuotas(models: NodeModels, parts: QuotaParts): NodeModels {
   const quotas = new DailyQuotas(parts);
   const within = async (
     asked: Pick<Completion, 'tenant' | 'model' | 'timeoutMs'>,
@@ -83,6 +84,13 @@ export function withTenantQuotas(models: Models, parts: QuotaParts): Models {
         signal,
         (price) => maxEmbeddingCost(asked, price),
         () => models.embed(asked, signal),
+      ),
+    rerank: (asked, signal) =>
+      within(
+        asked,
+        signal,
+        (price) => maxEmbeddingCost({ ...asked, texts: pairsOf(asked) }, price),
+        () => models.rerank(asked, signal),
       ),
   };
 }

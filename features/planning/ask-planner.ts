@@ -1,5 +1,6 @@
 /** Gives a planner its request, and returns its validated proposal. */
 import {
+  type AgentProfile,
   DEFAULT_TENANT,
   ERROR_TABLE,
   failure,
@@ -87,8 +88,11 @@ async function requestFor(
   const { goal, input, profile, tenant = DEFAULT_TENANT } = planning.goal;
   const experience = ignoresHistory ? success([]) : await experienceOf(host, tenant, skills);
   if (!experience.ok) return experience;
-  const { agent } = profile.memory ?? {};
-  const facts = ignoresHistory || agent === undefined ? success([]) : await recall(agent, planning);
+  const { memory } = profile;
+  const { agent } = memory ?? {};
+  // The recall also records the choice of a backend.
+  const recalls = memory !== undefined && (!ignoresHistory || memory.backend !== undefined);
+  const facts = recalls ? await recall(memory, planning) : success([]);
   if (!facts.ok) return facts;
   const { model, writes } = choiceOf(profile);
   return success({
@@ -103,8 +107,15 @@ async function requestFor(
 }
 
 /** Facts are read by a run, so that the node's policy decides. */
-async function recall(agent: string, { runs, goal }: Planning): Promise<Result<readonly string[]>> {
-  const input = { agent, goal: goal.goal.slice(0, RECALL_CHARACTERS_MAX).toWellFormed() };
+async function recall(
+  { agent, backend }: NonNullable<AgentProfile['memory']>,
+  { runs, goal }: Planning,
+): Promise<Result<readonly string[]>> {
+  const input = {
+    agent,
+    goal: goal.goal.slice(0, RECALL_CHARACTERS_MAX).toWellFormed(),
+    ...(backend !== undefined && { backend }),
+  };
   const recalled = await runs.call({
     skill: 'recall',
     input,

@@ -69,10 +69,14 @@ export async function readEffects(file: string): Promise<Result<EffectSettings>>
   const { memory, llm = {} } = rest;
   const flaw = flawOfHosts(rest.hosts);
   if (flaw) return failure('CONFIG_INVALID', { file, ...flaw });
-  if (memory && !Object.hasOwn(llm, memory.embeddings)) {
+  const named = {
+    '/memory/embeddings': memory?.embeddings,
+    '/memoryReranker': rest.memoryReranker,
+  };
+  for (const [pointer, found] of Object.entries(named)) {
+    if (found === undefined || Object.hasOwn(llm, found)) continue;
     const expected = `a model name under llm: ${Object.keys(llm).join(', ') || 'none is configured'}`;
-    const mismatch = { pointer: '/memory/embeddings', found: memory.embeddings, expected };
-    return failure('CONFIG_INVALID', { file, ...mismatch });
+    return failure('CONFIG_INVALID', { file, pointer, found, expected });
   }
   const secretsFile = secrets === undefined ? {} : { secretsFile: resolve(dirname(file), secrets) };
   return success({ ...rest, ...secretsFile });

@@ -64,10 +64,12 @@ export type IndexedDocument = {
 /** Selects the facts that are most relevant to a goal, or the newest when there is no goal. */
 export interface RecallQuery {
   readonly goal?: string;
-  /** Default: `hybrid`. The other modes rank by one search alone. */
-  readonly mode?: 'hybrid' | 'vector' | 'keyword';
+  /** Default: `hybrid`. `vector` and `keyword` rank by one search alone, and `conversation` suits the turns of a conversation. */
+  readonly mode?: 'hybrid' | 'vector' | 'keyword' | 'conversation';
   readonly maxTokens?: number;
   readonly limit?: number;
+  /** Keeps this agent's facts in the named memory backend from now on. Fails if it has facts in another one. */
+  readonly backend?: string;
 }
 
 /** Recalled facts, and their text for a prompt. */

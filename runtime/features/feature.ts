@@ -98,6 +98,8 @@ export interface FeatureContext {
   readonly nodeLog: NodeLog | undefined;
   /** The key-value store, which is shared when the node is in a cluster. */
   readonly values: KeyValue;
+  /** Returns the data format that the node writes, which is the previous one until an upgrade is finalised. */
+  readonly activeFormat: () => number | undefined;
   readonly registry: SkillRegistry;
   readonly metrics: Metrics | undefined;
   /** Undefined when the node is in no cluster, as is `membership`. */

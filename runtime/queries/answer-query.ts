@@ -139,6 +139,12 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
     }
     case 'relevant-memories': {
       const { kind: _, agent, tenant = DEFAULT_TENANT, ...wanted } = query;
+      if ('backend' in wanted)
+        return failure('ARGUMENT_INVALID', {
+          argument: 'backend',
+          found: 'a choice of backend',
+          expected: 'none, because a query changes nothing',
+        });
       return parts.node.memories.recall({ tenant, agent }, wanted);
     }
     case 'agents':

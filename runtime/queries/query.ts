@@ -114,7 +114,7 @@ export type Query =
       readonly kind: 'relevant-memories';
       readonly agent: string;
       readonly tenant?: TenantId;
-    } & RecallQuery)
+    } & Omit<RecallQuery, 'backend'>)
   /** Lists the agents that have a memory, for one tenant or all. */
   | { readonly kind: 'agents'; readonly tenant?: TenantId }
   /** Lists the document indexes, for one tenant or all. */

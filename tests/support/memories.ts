@@ -1,7 +1,7 @@
 /** Agent memory without a node, with a fake embedder and one token per fact. */
 import { failure, type MemoryBackend, type SharedState, success } from '../../contracts/index.ts';
 import { agentMemories } from '../../features/ai/memory/agent-memories.ts';
-import type { Embedder } from '../../features/ai/memory/entry-vectors.ts';
+import type { Embedder } from '../../features/ai/memory/embedder.ts';
 import { StateBackend } from '../../features/ai/memory/state-backend.ts';
 import { realPorts } from '../../host/index.ts';
 import type { MemoriesApi } from '../../runtime/index.ts';

@@ -17,15 +17,18 @@ import type { MemoryOwner } from '../../../sandbox/index.ts';
 import { EntryVectors, type VectorParts } from './entry-vectors.ts';
 import { type FactParts, Facts } from './facts.ts';
 import { Passages } from './passages.ts';
+import { type Reranker, reranking } from './reranking.ts';
 
-export type MemoryParts = VectorParts & Pick<FactParts, 'count' | 'withDates'>;
+export type MemoryParts = VectorParts &
+  Pick<FactParts, 'count' | 'withDates'> & { readonly reranker?: Reranker | undefined };
 type Kind = MemoryCollection['kind'];
 
 export function agentMemories(parts: MemoryParts): MemoriesApi {
   const { backend, embedder, count, clock, log, withDates } = parts;
   const vectors = new EntryVectors({ backend, embedder, clock, log });
-  const facts = new Facts({ backend, vectors, count, clock, withDates });
-  const passages = new Passages({ backend, vectors, clock });
+  const rerank = reranking(parts.reranker, log);
+  const facts = new Facts({ backend, vectors, rerank, count, clock, withDates });
+  const passages = new Passages({ backend, vectors, rerank, clock });
   return {
     remember: (owner, fact) =>
       serve('remember', owner, fact, (memory) => facts.remember(memory, fact)),

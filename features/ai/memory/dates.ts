@@ -1,5 +1,6 @@
 /** Reads dates in ISO or English form from queries and entries. All of them are taken as UTC. */
 import type { MemoryEntry } from '../../../contracts/index.ts';
+import { perEntry } from './per-entry.ts';
 
 /** A day, a month or a year. A month or a day without a year stands for that of any year. */
 export interface Period {
@@ -58,7 +59,7 @@ function monthOf(name: string): number {
 }
 
 /** Returns the first full date in an entry's metadata, or in front of its speaker's words. */
-export function statedDateOf({ metadata = {}, text }: MemoryEntry): number | undefined {
+export const statedDateOf = perEntry(({ metadata = {}, text }): number | undefined => {
   const label = text.slice(0, text.slice(0, HEAD_LENGTH).lastIndexOf(': ') + 1);
   for (const value of [...Object.values(metadata), label]) {
     const head = typeof value === 'string' ? value.slice(0, HEAD_LENGTH) : '';
@@ -67,14 +68,14 @@ export function statedDateOf({ metadata = {}, text }: MemoryEntry): number | und
       return Date.UTC(period.year, period.month, period.day);
   }
   return undefined;
-}
+});
 
 /**
  * Returns 1 if an entry dates from the period or mentions it, 0.5 if it dates from shortly after
  * it, and otherwise 0. The time at which a passage was indexed says nothing about its content.
  */
 export function closeness(period: Period, entry: MemoryEntry): number {
-  if (mentions(entry.text, period)) return 1;
+  if (mentions(entry, period)) return 1;
   const timeMs = statedDateOf(entry) ?? (entry.document === undefined ? entry.atMs : undefined);
   if (timeMs === undefined) return 0;
   const { year = new Date(timeMs).getUTCFullYear(), month, day } = period;
@@ -84,8 +85,10 @@ export function closeness(period: Period, entry: MemoryEntry): number {
   return timeMs < endMs ? 1 : 0.5;
 }
 
-function mentions(text: string, { year, month, day }: Period): boolean {
-  const named = periodIn(text);
+const periodOf = perEntry(({ text }) => periodIn(text));
+
+function mentions(entry: MemoryEntry, { year, month, day }: Period): boolean {
+  const named = periodOf(entry);
   if (!named) return false;
   if (month === undefined) return named.year === year;
   const isSameYear = year === undefined || (named.year ?? year) === year;

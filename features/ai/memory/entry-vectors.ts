@@ -2,6 +2,7 @@
 import {
   CALLER_EMBEDDER,
   type Clock,
+  failure,
   keepNewest,
   type Log,
   type MemoryBackend,
@@ -9,21 +10,12 @@ import {
   type MemoryVector,
   type Result,
   reasonOf,
+  type StoredMemoryEntry,
   success,
 } from '../../../contracts/index.ts';
-import type { MemoryOwner } from '../../../sandbox/index.ts';
+import type { Embedder } from './embedder.ts';
+import { ModelChanges } from './model-changes.ts';
 import { wholeText } from './words.ts';
-
-/** Computes embeddings: vectors that are close when their texts have similar meanings. */
-export interface Embedder {
-  /** Only vectors from embedders with the same name are comparable. */
-  readonly name: string;
-  /** Returns one vector per text, for at most 100 texts. */
-  readonly embed: (
-    texts: readonly string[],
-    owner: MemoryOwner,
-  ) => Promise<Result<readonly ArrayLike<number>[]>>;
-}
 
 export interface VectorParts {
   readonly backend: MemoryBackend;
@@ -43,10 +35,19 @@ export class EntryVectors {
   /** When each collection was last checked. */
   readonly #checkedMs = new Map<string, number>();
   readonly #catchingUp = new Set<string>();
+  readonly #changes: ModelChanges;
   #hasEmbedder = true;
 
   constructor(parts: VectorParts) {
+    const { backend, embedder, clock, log } = parts;
     this.#parts = parts;
+    this.#changes = new ModelChanges({
+      backend,
+      embedder,
+      clock,
+      log,
+      embedAgain: (collection, entries) => this.#embedAgain(collection, entries),
+    });
   }
 
   /** Fails with the embedder's error. An embedder may also return no vector for a text. */
@@ -66,6 +67,8 @@ export class EntryVectors {
       this.#checkedMs.delete(key);
       return made;
     }
+    // Writes are checked too, or a model that is swapped back would leave its vectors unnoticed.
+    void this.#changes.isCurrent(collection);
     const isDue = clock.monotonicMs() - (this.#checkedMs.get(key) ?? -Infinity) >= CHECK_MS;
     if (isDue && made.value[0]?.length && !this.#catchingUp.has(key)) {
       keepNewest(this.#checkedMs, key, clock.monotonicMs(), CHECKED_MAX);
@@ -81,6 +84,25 @@ export class EntryVectors {
     );
   }
 
+  /** Also fails with STATE_UNAVAILABLE while the stored vectors are those of another model. */
+  async ofQuery(
+    collection: MemoryCollection,
+    text: string,
+  ): Promise<Result<MemoryVector | undefined>> {
+    const made = await this.of(collection, [text]);
+    if (!made.ok) return made;
+    return (await this.#changes.isCurrent(collection)) ? success(made.value[0]) : MODEL_CHANGED;
+  }
+
+  /** Returns undefined if the query has no vector to compare, so that a search uses keywords only. */
+  async ofQueryIfAvailable(
+    collection: MemoryCollection,
+    text: string,
+  ): Promise<MemoryVector | undefined> {
+    const made = await this.ofQuery(collection, text);
+    return made.ok ? made.value : undefined;
+  }
+
   /** Returns undefined while the embedder is unavailable. */
   async ifAvailable(collection: MemoryCollection, text: string): Promise<MemoryVector | undefined> {
     const made = await this.of(collection, [text]);
@@ -94,11 +116,20 @@ export class EntryVectors {
   async #catchUp(collection: MemoryCollection): Promise<void> {
     const { backend, embedder } = this.#parts;
     const all = await backend.list(collection, { notEmbeddedBy: [embedder.name, CALLER_EMBEDDER] });
+    await this.#embedAgain(collection, all);
+  }
+
+  /** Returns false if the embedder has failed. */
+  async #embedAgain(
+    collection: MemoryCollection,
+    all: readonly StoredMemoryEntry[],
+  ): Promise<boolean> {
+    const { backend } = this.#parts;
     for (let at = 0; at < all.length; at += CATCH_UP_BATCH_SIZE) {
       const some = all.slice(at, at + CATCH_UP_BATCH_SIZE);
       const texts = some.map(({ entry }) => wholeText(entry));
       const vectors = await this.of(collection, texts);
-      if (!vectors.ok) return;
+      if (!vectors.ok) return false;
       await Promise.all(
         some.map(({ entry, revision }, each) =>
           // A conflict is harmless: the writer that changed the entry has computed a new vector.
@@ -106,5 +137,14 @@ export class EntryVectors {
         ),
       );
     }
+    return true;
   }
 }
+
+const MODEL_CHANGED = failure('STATE_UNAVAILABLE', {
+  operation: 'search',
+  key: 'memory',
+  reason:
+    'the embedding model has changed, and the entries are being embedded again; retry later, or use the mode hybrid',
+  mayHaveHappened: false,
+});

@@ -12,10 +12,12 @@ import {
   valueIn,
 } from '../../../contracts/index.ts';
 import type { Fact, NewFact, Recalled, RecallQuery } from '../../../runtime/index.ts';
+import { conversationSearch } from './conversation-search.ts';
 import { deleteEntries } from './deletion.ts';
 import type { EntryVectors } from './entry-vectors.ts';
 import { lineOf, packFacts } from './packing.ts';
 import { rankFacts } from './ranking.ts';
+import type { Rerank } from './reranking.ts';
 import { entriesOf } from './scored.ts';
 import { hybridSearch, keywordSearch } from './search.ts';
 import { wholeText } from './words.ts';
@@ -23,6 +25,7 @@ import { wholeText } from './words.ts';
 export interface FactParts {
   readonly backend: MemoryBackend;
   readonly vectors: EntryVectors;
+  readonly rerank: Rerank;
   readonly count: (texts: readonly string[]) => Promise<Result<readonly number[]>>;
   readonly clock: Clock;
   /** Recalled facts have their dates. Default true. */
@@ -31,6 +34,8 @@ export interface FactParts {
 
 const MAX_TOKENS = 1_000;
 const LIMIT = 20;
+/** The number of further facts that may turn out to be updates. */
+const RESERVE = 30;
 
 /**
  * The arguments must be valid, and a method rejects if the backend does. While the embedder is
@@ -116,7 +121,7 @@ export class Facts {
 
   async #ranked(
     memory: MemoryCollection,
-    { goal, mode, limit }: Required<Omit<RecallQuery, 'maxTokens'>>,
+    { goal, mode, limit }: Required<Omit<RecallQuery, 'maxTokens' | 'backend'>>,
   ): Promise<readonly MemoryEntry[]> {
     const { backend, vectors } = this.#parts;
     if (goal === '' || (await backend.count(memory)) === 0) {
@@ -125,11 +130,14 @@ export class Facts {
     }
     if (mode === 'keyword') return entriesOf(await keywordSearch(backend, memory, goal, { limit }));
     if (mode === 'vector') {
-      const [vector] = valueIn(await vectors.of(memory, [goal]));
+      const vector = valueIn(await vectors.ofQuery(memory, goal));
       return vector ? entriesOf(await backend.nearest(memory, vector, { limit })) : [];
     }
-    const vector = await vectors.ifAvailable(memory, goal);
-    return rankFacts(await hybridSearch(backend, memory, { text: goal, vector }, { limit }), goal);
+    const search = mode === 'conversation' ? conversationSearch : hybridSearch;
+    const embed = (text: string) => vectors.ofQueryIfAvailable(memory, text);
+    const matches = await search(backend, memory, { text: goal, embed }, { limit });
+    const found = await this.#parts.rerank(memory, goal, matches);
+    return rankFacts(found, goal, (words) => backend.match(memory, words, { limit: RESERVE }));
   }
 }
 

@@ -99,8 +99,10 @@ export class KeywordTable {
     return this.#ids.get(Number(row)) ?? '';
   }
 
-  /** Leaves out the words that match nothing. Both lists start with the rarest word. */
+  /** The common words start with the rarest one, and each of them matches something. */
   #byFrequency(words: readonly string[]): Record<'rare' | 'common', readonly string[]> {
+    // A small table cannot have too many matches, and counting would take as long as the search.
+    if (this.#rows.size * words.length <= MATCHES_MAX) return { rare: words, common: [] };
     const counted = words
       .map((word) => ({ word, matches: Number(this.#count.get(word)?.matches) }))
       .filter(({ matches }) => matches > 0)

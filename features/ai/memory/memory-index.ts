@@ -18,6 +18,8 @@ const TIMELINE_DELETIONS_MAX = 100;
 /** The entries are persisted elsewhere. The methods behave like those of `MemoryBackend`. */
 export class MemoryIndex {
   readonly #entries = new Map<string, StoredMemoryEntry>();
+  /** Every recall lists these, so it must not scan all entries. */
+  readonly #pinned = new Map<string, StoredMemoryEntry>();
   readonly #keywords = new KeywordTable();
   readonly #vectors = new Map<string, VectorTable>();
   /** The entries from oldest to newest. It is built on first use. */
@@ -37,6 +39,7 @@ export class MemoryIndex {
     const { entry, embedder } = stored;
     this.delete(entry.id);
     this.#entries.set(entry.id, stored);
+    if (entry.pinned) this.#pinned.set(entry.id, stored);
     this.#timeline?.splice(placeIn(this.#timeline, stored), 0, stored);
     this.#keywords.add(entry.id, wholeText(entry));
     if (!vector || embedder === undefined) return;
@@ -52,6 +55,7 @@ export class MemoryIndex {
     const stored = this.get(id);
     if (!stored) return;
     this.#entries.delete(id);
+    this.#pinned.delete(id);
     if (++this.#deletions > TIMELINE_DELETIONS_MAX) this.#timeline = undefined;
     this.#timeline?.splice(placeIn(this.#timeline, stored), 1);
     this.#keywords.delete(id, wholeText(stored.entry));
@@ -64,7 +68,7 @@ export class MemoryIndex {
     const found: StoredMemoryEntry[] = [];
     for (const stored of ids
       ? [...new Set(ids)].map((id) => this.get(id))
-      : this.#entries.values()) {
+      : (filter.pinned ? this.#pinned : this.#entries).values()) {
       if (found.length === limit) break;
       if (stored && test?.(stored) !== false) found.push(stored);
     }

@@ -16,8 +16,10 @@ const PAUSE_MS = 6 * 3_600_000;
 /** A turn asks something if it has a question in this many last characters. */
 const TAIL_LENGTH = 200;
 
-/** Maps the ID of an entry to the adjacent one in one direction. */
-type Links = ReadonlyMap<string, MemoryEntry>;
+/** Maps the ID of an entry to the adjacent one in each direction. */
+export type Links = Readonly<Record<'before' | 'after', ReadonlyMap<string, MemoryEntry>>>;
+/** Which consecutive entries are linked: a question and its answer, labelled turns, or all. */
+type Linked = 'answers' | 'turns' | 'all';
 
 /**
  * Adds to each entry the largest share that it gets from a neighbour. `stretches` are lists of
@@ -28,7 +30,7 @@ export function withNeighbours(
   stretches: readonly (readonly MemoryEntry[])[],
   hasTurns: boolean,
 ): readonly Scored[] {
-  const { before, after } = linksOf(stretches, hasTurns);
+  const { before, after } = linksOf(stretches, hasTurns ? 'turns' : 'answers');
   const shares = hasTurns ? TURN_SHARES : PASSAGE_SHARES;
   const gains = new Map<string, Scored>();
   const offer = (entry: MemoryEntry, score: number): void => {
@@ -52,16 +54,13 @@ export function withNeighbours(
   return [...all.values()];
 }
 
-function linksOf(
-  stretches: readonly (readonly MemoryEntry[])[],
-  hasTurns: boolean,
-): { readonly before: Links; readonly after: Links } {
+export function linksOf(stretches: readonly (readonly MemoryEntry[])[], linked: Linked): Links {
   const before = new Map<string, MemoryEntry>();
   const after = new Map<string, MemoryEntry>();
   for (const stretch of stretches)
     for (const [at, entry] of stretch.entries()) {
       const next = stretch[at + 1];
-      if (!next || after.has(entry.id) || !continues(entry, next, hasTurns)) continue;
+      if (!next || after.has(entry.id) || !continues(entry, next, linked)) continue;
       after.set(entry.id, next);
       before.set(next.id, entry);
     }
@@ -69,15 +68,16 @@ function linksOf(
 }
 
 /** Independent facts and documents are not neighbours, even if they were stored together. */
-function continues(entry: MemoryEntry, next: MemoryEntry, hasTurns: boolean): boolean {
+function continues(entry: MemoryEntry, next: MemoryEntry, linked: Linked): boolean {
   if (next.part) return next.document === entry.document && next.part - 1 === entry.part;
-  const isExchange = hasTurns
-    ? turnOf(entry) !== undefined && turnOf(next) !== undefined
-    : asks(entry, false) && !asks(next, false);
+  const isExchange =
+    linked === 'turns'
+      ? turnOf(entry) !== undefined && turnOf(next) !== undefined
+      : linked === 'all' || (asks(entry, false) && !asks(next, false));
   return isExchange && Math.abs(timeOf(next) - timeOf(entry)) <= PAUSE_MS;
 }
 
-const timeOf = (entry: MemoryEntry): number => statedDateOf(entry) ?? entry.atMs;
+export const timeOf = (entry: MemoryEntry): number => statedDateOf(entry) ?? entry.atMs;
 
-const asks = ({ text }: MemoryEntry, isTurn: boolean): boolean =>
+export const asks = ({ text }: MemoryEntry, isTurn: boolean): boolean =>
   isTurn ? /\?(?!\w)/.test(text.slice(-TAIL_LENGTH)) : text.trimEnd().endsWith('?');

@@ -7,20 +7,26 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import {
   type Json,
+  type KeyValue,
   LIMITS,
   type Log,
+  type MemoryBackend,
   type Ports,
   type Result,
   type SharedState,
   success,
 } from '../../../contracts/index.ts';
+import { refuseBeforeUpgrade } from '../../../runs/index.ts';
 import type { Cluster, MemoriesApi, NodeHooks, NodeOptions } from '../../../runtime/index.ts';
 import type { Models } from '../../../sandbox/index.ts';
 import { memoryState, openSqliteState } from '../../../store/index.ts';
 import { embeddingResult } from '../models/embedding-result.ts';
+import type { NodeModels } from '../models/rerank.ts';
 import { agentMemories } from './agent-memories.ts';
-import type { Embedder } from './entry-vectors.ts';
+import { BackendChoice, type MemoryStore } from './backend-choice.ts';
+import type { Embedder } from './embedder.ts';
 import { programBackend } from './program-backend.ts';
+import type { Reranker } from './reranking.ts';
 import { StateBackend } from './state-backend.ts';
 import { tenantMemories } from './tenant-memories.ts';
 import type { TextWork } from './text-work.ts';
@@ -33,7 +39,9 @@ export interface NodeMemoriesParts {
   >;
   readonly ports: Ports;
   readonly log: Log;
-  readonly models: Pick<Models, 'embed'>;
+  readonly models: Pick<NodeModels, 'embed' | 'rerank'>;
+  readonly values: KeyValue;
+  readonly activeFormat: () => number | undefined;
   readonly texts: TextWork;
 }
 
@@ -45,41 +53,78 @@ export function openNodeMemories(parts: NodeMemoriesParts): {
   readonly begin: () => void;
   readonly close: () => Promise<void>;
 } {
-  const { options, ports, cluster, log, models, texts } = parts;
-  const { memoryBackend: name = 'default', memory } = options.effects ?? {};
+  const { options, ports, cluster, log, models, texts, values } = parts;
+  const { memoryBackend: name = 'default', memoryReranker: reranker } = options.effects ?? {};
+  const embeddings = options.effects?.memory?.embeddings;
   const builtIn = new StateBackend(async () => {
-    if (name === 'in-memory') return success(memoryState(LIMITS.largeStateBytes));
     if (!cluster) return openStandalone(parts);
     const state = await cluster.openState('memories', log);
     const imported = state.ok ? await importLocalMemories(parts, state.value) : state;
     return imported.ok ? state : imported;
   }, ports.timers);
-  const given = options.memoryBackends?.[name];
-  const backend = given ? programBackend(given) : builtIn;
-  const memories = agentMemories({
+  const inMemory = new StateBackend(
+    async () => success(memoryState(LIMITS.largeStateBytes)),
+    ports.timers,
+  );
+  const storeOf = (backend: MemoryBackend): MemoryStore => ({
     backend,
-    clock: ports.clock,
-    log,
-    count: texts.count,
-    withDates: !options.legacy?.includes('undated-recall'),
-    embedder:
-      memory?.embeddings === undefined ? texts.embedder : embedderOf(memory.embeddings, models),
+    memories: agentMemories({
+      backend,
+      clock: ports.clock,
+      log,
+      count: texts.count,
+      withDates: !options.legacy?.includes('undated-recall'),
+      embedder: embeddings === undefined ? texts.embedder : embedderOf(embeddings, models),
+      reranker: reranker === undefined ? undefined : rerankerOf(reranker, models),
+    }),
+  });
+  const stores = new Map<string, MemoryStore>();
+  // In a cluster, each node would have its own facts in memory, and the default reserves storage.
+  if (!cluster || name === 'default') stores.set('default', storeOf(builtIn));
+  if (!cluster || name === 'in-memory') stores.set('in-memory', storeOf(inMemory));
+  for (const [given, backend] of Object.entries(options.memoryBackends ?? {}))
+    stores.set(given, storeOf(programBackend(backend)));
+  const store = stores.get(name) ?? storeOf(builtIn);
+  const choice = new BackendChoice({
+    stores,
+    own: { name, store },
+    values,
+    refuseEarly: () => refuseBeforeUpgrade('backend', parts.activeFormat()),
   });
   const begin = (): void => {
     const hasLocalFile = fs.existsSync(join(options.dataDir, MEMORIES_FILE));
-    if (cluster && hasLocalFile && backend === builtIn) void builtIn.open();
+    if (cluster && hasLocalFile && store.backend === builtIn) void builtIn.open();
   };
   const close = async (): Promise<void> => {
     await builtIn.close();
+    await inMemory.close();
     await texts.close();
   };
-  return { memories, ofTenants: tenantMemories(backend, ports.timers), begin, close };
+  const backends = async () => (await choice.storesInUse()).map(({ backend }) => backend);
+  return {
+    memories: choice.memories(),
+    ofTenants: tenantMemories(backends, ports.timers),
+    begin,
+    close,
+  };
 }
+
+/** A search waits this long for its reranker, and then keeps its own order. */
+const RERANK_MS = 5_000;
+
+const rerankerOf =
+  (model: string, models: Pick<NodeModels, 'rerank'>): Reranker =>
+  async (query, texts, { tenant }) => {
+    const asked = { model, query, texts, timeoutMs: RERANK_MS, tenant, skill: 'memory' };
+    const answer = await models.rerank(asked);
+    return answer.ok ? success((answer.value as { readonly scores: number[] }).scores) : answer;
+  };
 
 const EMBED_MS = 20_000;
 
 const embedderOf = (model: string, models: Pick<Models, 'embed'>): Embedder => ({
   name: `model ${model}`,
+  mayChange: true,
   embed: async (texts, { tenant }) => {
     const asked = { model, texts, timeoutMs: EMBED_MS, tenant, skill: 'memory' };
     const answer = await models.embed(asked);

@@ -18,14 +18,17 @@ import {
 } from '../../../contracts/index.ts';
 import type { FoundPassage, Passage, PassageQuery } from '../../../entry/skill.ts';
 import type { IndexedDocument } from '../../../runtime/index.ts';
+import { conversationSearch } from './conversation-search.ts';
 import { deleteEntries } from './deletion.ts';
 import type { EntryVectors } from './entry-vectors.ts';
+import type { Rerank } from './reranking.ts';
 import type { Scored } from './scored.ts';
 import { hybridSearch, keywordSearch } from './search.ts';
 
 export interface PassageParts {
   readonly backend: MemoryBackend;
   readonly vectors: EntryVectors;
+  readonly rerank: Rerank;
   readonly clock: Clock;
 }
 
@@ -111,14 +114,16 @@ export class Passages {
     const filter = { metadata: where, limit };
     let vector = wanted.vector && supplied(wanted.vector);
     if (mode === 'vector') {
-      vector ??= valueIn(await vectors.of(index, [query]))[0];
+      vector ??= valueIn(await vectors.ofQuery(index, query));
       return success((vector ? await backend.nearest(index, vector, filter) : []).map(foundOf));
     }
     if (mode === 'keyword')
       return success((await keywordSearch(backend, index, query, filter)).map(foundOf));
-    if (expected === undefined) vector = await vectors.ifAvailable(index, query);
-    const found = await hybridSearch(backend, index, { text: query, vector }, filter);
-    return success(found.slice(0, limit).map(foundOf));
+    const search = mode === 'conversation' ? conversationSearch : hybridSearch;
+    const embed = async (text: string) =>
+      expected === undefined ? vectors.ofQueryIfAvailable(index, text) : vector;
+    const found = await search(backend, index, { text: query, embed }, filter);
+    return success((await this.#parts.rerank(index, query, found)).slice(0, limit).map(foundOf));
   }
 
   /** Returns the number of documents that were deleted. */

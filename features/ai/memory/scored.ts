@@ -4,6 +4,8 @@ import type { MemoryEntry } from '../../../contracts/index.ts';
 export interface Scored {
   readonly entry: MemoryEntry;
   readonly score: number;
+  /** The cosine similarity to the query, if a vector search has found the entry. */
+  readonly similarity?: number | undefined;
 }
 
 /** Orders by descending score, and equal scores from newest to oldest. */

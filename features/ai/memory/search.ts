@@ -13,7 +13,13 @@ import { expandedQuery } from './query-words.ts';
 import { byScore, entriesOf, type Scored } from './scored.ts';
 import { isConversation, turnWeights } from './turns.ts';
 
-type SearchFilter = Pick<MemoryFilter, 'metadata'> & { readonly limit: number };
+export type SearchFilter = Pick<MemoryFilter, 'metadata'> & { readonly limit: number };
+
+export interface SearchQuery {
+  readonly text: string;
+  /** Returns the vector of the text or of a rewording, or undefined if there is none. */
+  readonly embed: (text: string) => Promise<MemoryVector | undefined>;
+}
 
 /** The least lengths of the two ranked lists. Lower ranks add little to the first ten results. */
 const KEYWORD_CANDIDATES = 100;
@@ -42,9 +48,10 @@ export async function keywordSearch(
 export async function hybridSearch(
   backend: MemoryBackend,
   collection: MemoryCollection,
-  { text, vector }: { readonly text: string; readonly vector: MemoryVector | undefined },
+  { text, embed }: SearchQuery,
   filter: SearchFilter,
 ): Promise<readonly Scored[]> {
+  const vector = await embed(text);
   const wordFilter = { ...filter, limit: Math.max(filter.limit, KEYWORD_CANDIDATES) };
   const vectorFilter = { ...filter, limit: Math.max(filter.limit, VECTOR_CANDIDATES) };
   const [byWords, near = []] = await Promise.all([
@@ -66,15 +73,17 @@ export async function hybridSearch(
 
   const period = periodIn(text);
   const turnWeight = hasTurns ? turnWeights(text) : () => 1;
+  const similarities = new Map(near.map(({ entry, score }) => [entry.id, score]));
   const weighted = found.map(({ entry, score }) => {
     const dateWeight = period ? 1 + weights.date * closeness(period, entry) : 1;
-    return { entry, score: score * turnWeight(entry) * dateWeight };
+    const similarity = similarities.get(entry.id);
+    return { entry, score: score * turnWeight(entry) * dateWeight, similarity };
   });
   // An entry that only the vector search has found scores at most a half.
   return scaled(weighted.sort(byScore), vector ? 2 * weights.vector : 0);
 }
 
-async function matchesOf(
+export async function matchesOf(
   backend: MemoryBackend,
   collection: MemoryCollection,
   text: string,
@@ -89,14 +98,18 @@ async function matchesOf(
 const estimatedScore = (rank: number): number => 4.5 / (3 + rank);
 
 /** Models differ in the similarity that they give to unrelated texts. The end of a full list shows it. */
-const baselineOf = (near: readonly Scored[], limit: number): number =>
+export const baselineOf = (near: readonly Scored[], limit: number): number =>
   Math.max(0, near[limit - 1]?.score ?? 0);
 
-const hasMetadata = (entry: MemoryEntry, { metadata = {} }: SearchFilter): boolean =>
+export const hasMetadata = (entry: MemoryEntry, { metadata = {} }: SearchFilter): boolean =>
   Object.entries(metadata).every(([name, value]) => entry.metadata?.[name] === value);
 
 /** Divides the scores by the first one, or by `least` if that is larger. */
-function scaled(ranked: readonly Scored[], least: number): readonly Scored[] {
+export function scaled(ranked: readonly Scored[], least: number): readonly Scored[] {
   const divisor = Math.max(ranked[0]?.score ?? 0, least);
-  return ranked.map(({ entry, score }) => ({ entry, score: score / divisor }));
+  return ranked.map(({ entry, score, similarity }) => ({
+    entry,
+    score: score / divisor,
+    similarity,
+  }));
 }

@@ -14,25 +14,31 @@ const sizeOf = ({ entry, embedder, dimensions = 0 }: StoredMemoryEntry): number 
   dimensions * (embedder === CALLER_EMBEDDER ? Float32Array.BYTES_PER_ELEMENT : 1);
 
 export function tenantMemories(
-  backend: MemoryBackend,
+  backends: () => Promise<readonly MemoryBackend[]>,
   timers: Timers,
 ): NodeHooks['tenantMemories'] {
   const listings = new RequestCoalescer(timers);
   const collectionsOf = async (wanted: string) => {
-    const all = await listings.ask('all', () => backend.collections());
-    return all.flatMap(({ tenant, agent, kind }) =>
-      tenant === wanted ? { tenant, agent, kind } : [],
-    );
+    const all = await listings.ask('all', async () => {
+      const lists = (await backends()).map(async (backend) =>
+        (await backend.collections()).map(({ tenant, agent, kind }) => ({
+          backend,
+          collection: { tenant, agent, kind },
+        })),
+      );
+      return (await Promise.all(lists)).flat();
+    });
+    return all.filter(({ collection }) => collection.tenant === wanted);
   };
   return {
     bytesOf: async (tenant) => {
       let bytes = 0;
-      for (const collection of await collectionsOf(tenant))
+      for (const { backend, collection } of await collectionsOf(tenant))
         for (const stored of await backend.list(collection, {})) bytes += sizeOf(stored);
       return bytes;
     },
     async *erase(tenant) {
-      for (const collection of await collectionsOf(tenant)) {
+      for (const { backend, collection } of await collectionsOf(tenant)) {
         await backend.sync?.(collection);
         const entries = await backend.list(collection, {});
         await deleteEntries(backend, collection, entries);

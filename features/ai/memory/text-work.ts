@@ -5,7 +5,7 @@
 
 import { failure, type Result, reasonOf, success } from '../../../contracts/index.ts';
 import { programBeside, type TaskPool, taskPool } from '../../../host/index.ts';
-import type { Embedder } from './entry-vectors.ts';
+import type { Embedder } from './embedder.ts';
 import type { TextTask } from './text-thread.ts';
 
 const THREAD_URL = programBeside(import.meta.url, 'text-thread');

@@ -75,22 +75,26 @@ export class VectorTable {
     rounded.set(Array.from(query, (value) => Math.round(value * scale)));
     const queryError = Math.sqrt(this.#width) / QUERY_NORM;
     const products = dotProducts(rounded, this.#bytes.subarray(0, this.#rows.length * this.#width));
-    const best: Neighbour[] = [];
+    // The lower bounds of the best rows so far, in descending order.
+    const bounds: number[] = [];
+    const candidates: { readonly place: number; readonly most: number }[] = [];
     let least = Number.NEGATIVE_INFINITY;
     for (let place = 0; place < products.length; place++) {
       const estimate = (products[place] as number) / ((this.#norms[place] as number) * QUERY_NORM);
-      if (estimate + (this.#errors[place] as number) + queryError < least) continue;
-      const { id, exact } = this.#rows[place] as Row;
-      if (!accepts(id)) continue;
-      const score = cosine(query, exact ?? this.#bytesAt(place));
-      const before = best.findLastIndex(
-        (other) => other.score > score || (other.score === score && other.id < id),
-      );
-      best.splice(before + 1, 0, { id, score });
-      if (best.length > limit) best.pop();
-      if (best.length === limit) least = best.at(-1)?.score ?? least;
+      const error = (this.#errors[place] as number) + queryError;
+      if (estimate + error < least || !accepts((this.#rows[place] as Row).id)) continue;
+      candidates.push({ place, most: estimate + error });
+      insertInOrder(bounds, estimate - error, limit);
+      least = bounds[limit - 1] ?? least;
     }
-    return best;
+    return candidates
+      .filter(({ most }) => most >= least)
+      .map(({ place }) => {
+        const { id, exact } = this.#rows[place] as Row;
+        return { id, score: cosine(query, exact ?? this.#bytesAt(place)) };
+      })
+      .sort((one, other) => other.score - one.score || (one.id < other.id ? -1 : 1))
+      .slice(0, limit);
   }
 
   #bytesAt(place: number): Int8Array {
@@ -98,8 +102,16 @@ export class VectorTable {
   }
 }
 
+/** Keeps the `limit` largest numbers, in descending order. */
+function insertInOrder(numbers: number[], value: number, limit: number): void {
+  let at = numbers.length;
+  for (; at > 0 && (numbers[at - 1] as number) < value; at--)
+    if (at < limit) numbers[at] = numbers[at - 1] as number;
+  if (at < limit) numbers[at] = value;
+}
+
 /** `other` may be longer if it is padded with zeros. */
-function cosine(one: ArrayLike<number>, other: ArrayLike<number>): number {
+export function cosine(one: ArrayLike<number>, other: ArrayLike<number>): number {
   let [product, left, right] = [0, 0, 0];
   for (let at = 0; at < one.length; at++) {
     const a = one[at] as number;

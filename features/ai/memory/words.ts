@@ -31,6 +31,15 @@ export function wordsOf(text: string): readonly string[] {
 export const keywordsOf = (text: string): ReadonlySet<string> =>
   new Set(wordsOf(text).filter((word) => !STOP_WORDS.has(word)));
 
+const SUFFIX = /(?<=\p{L}{3})(?:ing|ies|ed|es|e|s|(?<![aeo])y)$/u;
+
+/** Removes an English inflection from a lower-case word. */
+export const stemOf = (word: string): string => word.replace(SUFFIX, '');
+
+/** Returns the stems of a text's keywords. */
+export const stemsOf = (text: string): ReadonlySet<string> =>
+  new Set(keywordsOf(text).values().map(stemOf));
+
 /**
  * The input is bounded: long runs of combining marks take quadratic time to normalise, and one
  * character can expand to eighteen.

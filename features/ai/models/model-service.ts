@@ -5,19 +5,15 @@ import {
   type Json,
   type LlmModel,
   type Result,
+  success,
 } from '../../../contracts/index.ts';
-import type {
-  Completion,
-  Embedding,
-  Models,
-  TokenPrice,
-  TokenUse,
-} from '../../../sandbox/index.ts';
+import type { Completion, Embedding, TokenPrice, TokenUse } from '../../../sandbox/index.ts';
 import { RateLimiter, redactor, type ServiceParts } from '../../../sandbox/index.ts';
 import { resultOf, tokensOf, usageOf } from './completion-result.ts';
 import { ANSWER_BYTES, ModelConnection, STREAM_BYTES } from './connection.ts';
 import { embeddingResult } from './embedding-result.ts';
 import { PROVIDERS } from './provider.ts';
+import { type NodeModels, pairsOf, type Reranking, rerank } from './rerank.ts';
 import { WordStream } from './word-stream.ts';
 
 export interface ModelsParts extends ServiceParts {
@@ -35,7 +31,7 @@ const shortened = (vector: readonly number[]): number[] =>
 const serviceOf = (model: string): string => `model ${model}`;
 
 /** Calls the models that the operator has configured. */
-export class ModelService implements Models {
+export class ModelService implements NodeModels {
   readonly #parts: ModelsParts;
   readonly #rateLimiters: ReadonlyMap<string, RateLimiter>;
 
@@ -105,6 +101,24 @@ export class ModelService implements Models {
           vectors,
           usage: { inputTokens },
         });
+      },
+    );
+  }
+
+  rerank(asked: Reranking, signal?: AbortSignal): Promise<Result<Json>> {
+    const { model, tenant } = asked;
+    return this.#call(
+      asked,
+      { maxBytes: EMBEDDING_BYTES, signal },
+      async (settings, connection) => {
+        if ((settings.api ?? 'openai') !== 'openai')
+          return connection.unsupported(
+            "the provider's API supports completions but not reranking",
+          );
+        const answer = await rerank(asked, settings.model ?? model, connection);
+        const inputTokens = tokensOf(answer.inputTokens, pairsOf(asked));
+        this.#parts.onUse({ model, tenant, inputTokens, outputTokens: 0 });
+        return success({ scores: answer.scores, usage: { inputTokens } });
       },
     );
   }

@@ -2,14 +2,16 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { DEFAULT_TENANT, success, valueIn } from '../../../contracts/index.ts';
-import type { Embedder } from '../../../features/ai/memory/entry-vectors.ts';
+import type { Embedder } from '../../../features/ai/memory/embedder.ts';
 import work from '../../../features/ai/memory/text-thread.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { MemoriesApi, RecallQuery } from '../../../runtime/index.ts';
 import talks from '../../fixtures/memory/conversations.json' with { type: 'json' };
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
+import friends from '../../fixtures/memory/friends.json' with { type: 'json' };
 import later from '../../fixtures/memory/held-out-questions.json' with { type: 'json' };
 import memory from '../../fixtures/memory/questions.json' with { type: 'json' };
+import updates from '../../fixtures/memory/updates.json' with { type: 'json' };
 import { expectDialoguesToReplace, memoryHarness } from '../../support/agent-memory-harness.ts';
 import { memoriesOver, stateBackend } from '../../support/memories.ts';
 
@@ -192,5 +194,81 @@ it('ranks a new fact above an outdated one that nothing has replaced more often 
   };
   const without = await shareWith(0);
   expect(await shareWith(1_000)).toBeGreaterThanOrEqual(without);
-  expect(await shareWith(7 * 86_400_000)).toBeGreaterThan(without);
+  expect(await shareWith(7 * 86_400_000)).toBeGreaterThan(Math.max(without, 0.65));
+});
+
+it('finds more evidence with the mode conversation, above all if it is in several turns', {
+  timeout: 480_000,
+}, async () => {
+  const heldOut = [...friends.conversations, ...talks.conversations].filter(
+    ({ use }) => use === 'held out',
+  );
+  // The mode rewords a question before it embeds it.
+  const known = new Map<string, number[]>();
+  const embed: Embedder['embed'] = async (texts) => {
+    const missing = texts.filter((text) => !known.has(text));
+    const vectors = (await work({ kind: 'embed', texts: missing })) as number[][];
+    for (const [at, text] of missing.entries()) known.set(text, vectors[at] ?? []);
+    return success(texts.map((text) => known.get(text) ?? []));
+  };
+  const memories = memoriesOver(stateBackend(), { name: 'test', embed });
+  const cases = [];
+  for (const [at, { sessions, questions }] of heldOut.entries()) {
+    const index = { ...owner, agent: `talk ${at}` };
+    const turns = sessions.flatMap(({ date, turns: all }) =>
+      all.map((text) => ({ text, metadata: { date } })),
+    );
+    const passages = turns.map((turn, id) => ({ id: `${id}`, ...turn }));
+    valueIn(await memories.index(index, { passages }));
+    cases.push(...questions.map((question) => ({ index, ...question })));
+  }
+  const several = cases.filter(({ turns }) => turns.length > 1);
+  const measure = async (mode: 'hybrid' | 'conversation') => {
+    const shares: number[] = [];
+    for (const [set, limit] of [
+      [cases, 1],
+      [cases, 10],
+      [several, 10],
+    ] as const) {
+      let sum = 0;
+      for (const { index, question: query, turns } of set) {
+        const found = valueIn(await memories.search(index, { query, mode, limit }));
+        sum += found.filter(({ id }) => turns.includes(Number(id))).length / turns.length;
+      }
+      shares.push(sum / set.length);
+    }
+    printRow(mode, shares.map(percent));
+    return shares;
+  };
+  printRow('recall', [
+    `${cases.length}: first`,
+    `${cases.length}: top 10`,
+    `${several.length}: top 10`,
+  ]);
+  const hybrid = await measure('hybrid');
+  for (const [at, share] of (await measure('conversation')).entries())
+    expect(share).toBeGreaterThan(hybrid[at] ?? 1);
+});
+
+it('ranks an update in other words above the outdated fact, and most unrelated facts below it', {
+  timeout: 480_000,
+}, async () => {
+  const heldOut = updates.cases.filter(({ use }) => use === 'held out');
+  const embedder = await embedderOf(
+    heldOut.flatMap(({ use: _, ...texts }) => Object.values(texts)),
+  );
+  const memories = memoriesOver(stateBackend(), embedder);
+  const shareLeading = async (kind: 'current' | 'unrelated') => {
+    let leading = 0;
+    for (const [at, { question: goal, outdated, [kind]: newer }] of heldOut.entries()) {
+      const memory = { ...owner, agent: `${kind} ${at}` };
+      valueIn(await memories.remember(memory, { text: outdated, atMs: 0 }));
+      valueIn(await memories.remember(memory, { text: newer, atMs: 1_000 }));
+      leading += Number(valueIn(await memories.recall(memory, { goal })).facts[0]?.text === newer);
+    }
+    printRow(`${kind} leads`, [percent(leading / heldOut.length)]);
+    return leading / heldOut.length;
+  };
+  expect(await shareLeading('current')).toBeGreaterThanOrEqual(0.85);
+  expect(await shareLeading('unrelated')).toBeLessThan(0.25);
 });

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LIMITS, type TenantId, valueIn } from '../../../contracts/index.ts';
-import type { Embedder } from '../../../features/ai/memory/entry-vectors.ts';
+import type { Embedder } from '../../../features/ai/memory/embedder.ts';
 import indexAdd from '../../../skills/built-in/index_add/index.ts';
 import indexRemove from '../../../skills/built-in/index_remove/index.ts';
 import vectorSearch from '../../../skills/built-in/vector_search/index.ts';

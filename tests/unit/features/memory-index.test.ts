@@ -27,7 +27,8 @@ async function hybridIds(text: string, values: Int8Array) {
     nearest: (_: unknown, ...asked: Parameters<MemoryIndex['nearest']>) => index.nearest(...asked),
   };
   const vector = { embedder: 'test', values };
-  const found = await hybridSearch(backend as never, {} as never, { text, vector }, { limit: 10 });
+  const query = { text, embed: async () => vector };
+  const found = await hybridSearch(backend as never, {} as never, query, { limit: 10 });
   return found.map(({ entry }) => entry.id);
 }
 
@@ -128,16 +129,19 @@ it('keeps entries in order of age through additions, replacements and many delet
   expect(around('f1')).toEqual(['early', 'f1', 'f299']);
 });
 
-it('ranks a much newer fact above one that matches slightly better', () => {
-  const firstAfter = (days: number) =>
-    rankFacts(
-      [
-        { entry: fact('tea'), score: 1 },
-        { entry: { ...fact('soup'), atMs: days * 86_400_000 }, score: 0.95 },
-      ],
-      'lunch',
+it('ranks a much newer fact above one that matches slightly better', async () => {
+  const firstAfter = async (days: number) =>
+    (
+      await rankFacts(
+        [
+          { entry: fact('tea'), score: 1 },
+          { entry: { ...fact('soup'), atMs: days * 86_400_000 }, score: 0.95 },
+        ],
+        'lunch',
+        async () => [],
+      )
     )[0]?.id;
-  expect([1, 365].map(firstAfter)).toEqual(['tea', 'soup']);
+  expect(await Promise.all([1, 365].map(firstAfter))).toEqual(['tea', 'soup']);
 });
 
 it('keeps every pinned fact in a stable order, or says how many tokens they need', async () => {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_TENANT, type MemoryBackend, success, valueIn } from '../../../contracts/index.ts';
 import type { Passage, PassageQuery } from '../../../entry/skill.ts';
 import { periodIn } from '../../../features/ai/memory/dates.ts';
-import type { Embedder } from '../../../features/ai/memory/entry-vectors.ts';
+import type { Embedder } from '../../../features/ai/memory/embedder.ts';
 import { fuse } from '../../../features/ai/memory/fusion.ts';
 import { KeywordTable } from '../../../features/ai/memory/keyword-table.ts';
 import { programBackend } from '../../../features/ai/memory/program-backend.ts';
@@ -153,6 +153,60 @@ describe('a conversation', () => {
   });
 });
 
+describe('the mode conversation', () => {
+  const SMALL_TALK = ['Bob: I am fine.', 'Ada: I am glad.', 'Bob: See you.', 'Ada: You bet.'];
+  const mode = 'conversation';
+  const passagesOf = (turns: readonly string[]) => turns.map((text) => ({ id: text, text }));
+
+  it('favours a word that completes the turns before over one that repeats them', async () => {
+    const canoe = 'Ada: I have a canoe now, which is light and was made in Sweden.';
+    const answer = 'Ada: Its colour is a deep green, like the door of my shed.';
+    const printer = 'Ada: I print in colour, and the printer is very fast.';
+    const turns = [
+      canoe,
+      'Bob: What is it like?',
+      answer,
+      ...SMALL_TALK,
+      'Bob: Do you print in colour?',
+      printer,
+    ];
+    const wanted = { query: "What is the colour of Ada's canoe?", limit: 2 };
+    expect(await searched(passagesOf(turns), { ...wanted, mode })).toEqual([canoe, answer]);
+    expect(await searched(passagesOf(turns), wanted)).toEqual([canoe, printer]);
+  });
+
+  it.each([
+    ['the members of a category', 'Which instruments does Ada know?', 'Ada: I play the cello.'],
+    ['a synonym', "How is Ada's mother?", 'Ada: My mom has a cold.'],
+  ])('finds %s, unlike the default mode', async (_, query, answer) => {
+    const turns = [answer, ...SMALL_TALK, 'Ada: I have been very busy with the accounts all week.'];
+    expect((await searched(passagesOf(turns), { query, mode }))[0]).toBe(answer);
+    expect((await searched(passagesOf(turns), { query }))[0]).not.toBe(answer);
+  });
+
+  it("embeds the question in the words of the speaker whom it names, and no one else's", async () => {
+    const embedded: string[] = [];
+    const embed: Embedder['embed'] = (texts, by) => {
+      embedded.push(...texts);
+      return noEmbedder.embed(texts, by);
+    };
+    const goal = "Did Ada meet Eve at Ada's shop?";
+    await recalled(SMALL_TALK, { goal, mode }, memoriesOver(stateBackend(), { name: 'a', embed }));
+    expect(embedded.at(-1)).toBe('Did I meet Eve at my shop?');
+  });
+
+  it('returns no neighbour that the filter excludes, and works with any backend', async () => {
+    const turns = ['Bob: Which greyhound?', 'Ada: Biscuit.'];
+    const passages = turns.map((text, at) => ({ id: text, text, metadata: { at } }));
+    expect(await searched(passages, { query: 'greyhound', mode })).toContain(turns[1]);
+    expect(await searched(passages, { query: 'greyhound', mode, where: { at: 0 } })).toEqual([
+      turns[0],
+    ]);
+    const plain = memoriesOver(programBackend(mapBackend()), noEmbedder);
+    expect(await recalled(turns, { goal: 'greyhound', mode }, plain)).toEqual([turns[0]]);
+  });
+});
+
 describe('dates', () => {
   it.each([
     ['on 8 May, 2023', { year: 2023, month: 4, day: 8 }],
@@ -285,6 +339,46 @@ describe('conflicting facts', () => {
   ])('compares "%s" with the later "%s"', async (older, newer, asked, isUpdate) => {
     const expected = isUpdate ? [newer, older] : [older, newer];
     expect(await recalled([older, newer], { goal: asked })).toEqual(expected);
+  });
+});
+
+describe('an update in other words', () => {
+  const [OLD, NEW] = ['Ada works at Initech.', 'Ada started a job at Globex.'];
+  const goal = 'Where does Ada work?';
+
+  it.each([
+    [OLD, NEW, goal],
+    ['The user works at Initech.', 'The user joined Globex.', 'Where does the user work?'],
+    ['Ada drives a Honda.', 'Ada bought a Tesla.', 'What does Ada drive?'],
+    ['Ada is married to Bob.', 'Ada got divorced.', 'Is Ada married?'],
+  ])('puts "%s" behind "%s"', async (older, newer, asked) => {
+    expect(await recalled([older, newer], { goal: asked })).toEqual([newer, older]);
+  });
+
+  it.each([
+    'Ada started a pottery course.',
+    'Ada moved to Rome.',
+    "Ada's sister started a job at Globex.",
+    'Bob started a job at Globex.',
+  ])('is not seen in "%s"', async (newer) => {
+    expect((await recalled([OLD, newer], { goal }))[0]).toBe(OLD);
+  });
+
+  it('stays behind if it is the older fact, or if the question is about the past', async () => {
+    expect((await recalled([NEW, OLD], { goal }))[0]).toBe(OLD);
+    expect((await recalled([OLD, NEW], { goal: 'Where did Ada work previously?' }))[0]).toBe(OLD);
+  });
+
+  it('puts the last of a series first, and keeps the order of the other facts', async () => {
+    const others = ['Ada likes tea.', 'Ada sings in a choir on Mondays.', 'Ada has a red bike.'];
+    const last = 'Ada joined Hooli.';
+    const without = await recalled([OLD, ...others], { goal });
+    expect(await recalled([OLD, ...others, NEW, last], { goal })).toEqual([last, NEW, ...without]);
+  });
+
+  it('is found among many facts about its subject, though it has no other word of the goal', async () => {
+    const others = Array.from({ length: 120 }, (_, at) => `Ada likes x${at}.`);
+    expect((await recalled([OLD, NEW, ...others], { goal })).slice(0, 2)).toEqual([NEW, OLD]);
   });
 });
 
