@@ -444,9 +444,13 @@ export function targetFor(
       found: 'a plan',
       expected: 'a `workflow` to start',
     });
-  const { grants, steps } = Object(plan) as Partial<Plan>;
+  const { grants, steps, guards } = Object(plan) as Partial<Plan>;
   const ungranted = refuseGrants(args, grants);
   if (ungranted) return ungranted;
+  for (const [at, guard] of (Array.isArray(guards) ? guards : []).entries()) {
+    const refused = refuseFile(Object(guard).name ?? guard, `/guards/${at}`);
+    if (refused) return refused;
+  }
   for (const [at, step] of (Array.isArray(steps) ? steps : []).entries()) {
     const { skill: wanted, undo, tools, forEach } = Object(step) as Partial<Plan['steps'][number]>;
     for (const [name, pointer] of [

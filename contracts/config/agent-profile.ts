@@ -91,6 +91,7 @@ export const AgentProfileSchema = Type.Object(
       ),
     ),
     skills: CeilingSchema.properties.skills,
+    guards: CeilingSchema.properties.guards,
     resources: Type.Optional(
       Type.Object(ResourceSchema.properties, {
         ...closed,

@@ -37,12 +37,13 @@ export function grantsOf({ grants, memory }: AgentProfile): AgentProfile['grants
 
 /** Returns the resource profile within an agent profile. It also binds the run's children. */
 export function limitsOf(profile: AgentProfile): ResourceLimits {
-  const { name, skills, resources } = profile;
+  const { name, skills, resources, guards } = profile;
   const grants = grantsOf(profile);
   return {
     name,
     ...(skills && { skills }),
     ...(resources && { resources }),
+    ...(guards && { guards }),
     ...(grants && { grants }),
   };
 }

@@ -88,7 +88,8 @@ export class PlanningRuns {
     const budget = this.left();
     if (!budget.ok) return budget;
     const steps = [{ id: 'call', skill, input: '${input}', retry: { attempts: 3 } }];
-    const { tenant, labels, signal } = this.#options;
+    const { tenant, labels, signal, profile } = this.#options;
+    const guarded = profile?.guards && { name: profile.name, ...limits, guards: profile.guards };
     const executed = await this.#host.execute(
       {
         target: {
@@ -96,7 +97,7 @@ export class PlanningRuns {
           plan: { plan: PLANNING_PLAN, grants, budget: budget.value, steps },
         },
         input: input as Json,
-        ...(limits && { profile: limits }),
+        ...((guarded ?? limits) && { profile: guarded ?? limits }),
         ...(tenant !== undefined && { tenant }),
         ...(labels && { labels }),
       },

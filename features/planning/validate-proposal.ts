@@ -105,6 +105,7 @@ function overreachOf(plan: Plan, input: Json | undefined): Failure | undefined {
     invalid(pointer, name, `no ${name} in a plan that a planner writes`);
   if (plan.place) return refuse('/place', 'place');
   if (plan.labels) return refuse('/labels', 'labels');
+  if (plan.guards) return refuse('/guards', 'guards');
   // Each resume of a paused run renews its budget.
   if (plan.budget?.whenSpent === 'pause') return refuse('/budget/whenSpent', 'whenSpent');
   const choosesFiles = Object(plan.input).files !== undefined && Object(input).files === undefined;

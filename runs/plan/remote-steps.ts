@@ -70,6 +70,12 @@ export function stepOfPlan(step: Omit<Step, 'skill'>, peer: string, whole: Plan)
   return { ...step, skill: `${peer}:${PLAN}`, place: { peer, plan } };
 }
 
+/** The problem of a plan that has guards and is forwarded whole. */
+export const FORWARDED_GUARDS = {
+  found: 'guards in a plan that runs on a peer cluster',
+  expected: 'a plan that runs here, because the peer would not apply them',
+};
+
 /** Applies `place` and the forwarding rules of `peers` to a plan. Fails with PLAN_INVALID. */
 export function withPeers(plan: Plan, peers: readonly PeerRules[], tenant: string): Result<Plan> {
   const peerByRule = (kind: 'skills' | 'plans', name: string): string | undefined =>
@@ -77,6 +83,8 @@ export function withPeers(plan: Plan, peers: readonly PeerRules[], tenant: strin
   const { place, output: _, ...rest } = plan;
   const isForwarded = plan.steps.some((step) => step.place?.plan);
   const target = place?.peer ?? (isForwarded ? undefined : peerByRule('plans', plan.plan));
+  if (target !== undefined && plan.guards?.length)
+    return failure('PLAN_INVALID', { pointer: '/guards', ...FORWARDED_GUARDS });
   const placeStep = (step: Step): Step => {
     const isFree = !step.place && !step.verify && !step.tools;
     const peer =

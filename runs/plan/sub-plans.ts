@@ -23,7 +23,7 @@ import {
   readPlan,
   rejectPlanModule,
 } from './plan-file.ts';
-import { stepOfPlan } from './remote-steps.ts';
+import { FORWARDED_GUARDS, stepOfPlan } from './remote-steps.ts';
 
 const FILE = /\.(ya?ml|json)$/;
 /** With no operations, this skill returns its input. */
@@ -95,6 +95,8 @@ export async function withSubPlans(
         expected,
       );
     }
+    if (target !== undefined && whole.value.guards?.length)
+      return refuse(`/steps/${at}`, FORWARDED_GUARDS.found, FORWARDED_GUARDS.expected);
     if (target !== undefined) steps.push(stepOfPlan(step, target, whole.value));
     else {
       const place = relative(folder, dirname(file));

@@ -302,6 +302,8 @@ it.each([
 
 it.each([
   [{ steps: [{ id: 'a', skill: './x' }] }, 'steps/0/skill'],
+  [{ guards: ['./x'], steps: [{ id: 'a', skill: 'hello' }] }, 'guards/0'],
+  [{ guards: ['hello', { name: '/x' }], steps: [{ id: 'a', skill: 'hello' }] }, 'guards/1'],
   [{ steps: [{ id: 'a', skill: 'inner.yaml' }] }, 'steps/0/skill'],
   [{ steps: [{ id: 'a', skill: 'hello', undo: { skill: '/x' } }] }, 'steps/0/undo/skill'],
   [{ steps: [{ id: 'a', skill: 'hello', tools: ['hello', './x'] }] }, 'steps/0/tools/1'],

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import { withoutAbandoned } from '../../../entry/client.ts';
+import { runGoal } from '../../../entry/goals.ts';
 import { reader } from '../../../examples/agents/stand-in.mjs';
 import { packageOf } from '../../../skills/index.ts';
 import { decide, pendingApprovals } from '../../support/approver.ts';
@@ -141,6 +142,25 @@ describe('an agent in a plan', () => {
   it('does not start if its guard does not exist, or is a tool', async () => {
     for (const name of ['scren', 'screenTool'])
       await expect(agent({ guards: [name] })).rejects.toThrow('SKILL_NOT_FOUND');
+  });
+
+  it('is not forwarded to a peer cluster, which would not apply its guards', async () => {
+    await expect(agent({ place: { peer: 'mill' } })).rejects.toThrow(
+      /PLAN_INVALID.*runs on a peer cluster/,
+    );
+  });
+
+  it('has the guards of its sub-plans', async () => {
+    const steps = [
+      { id: 'a', skill: 'ask_model', input: { model: 'small', prompt: 'ada@shop.com' } },
+    ];
+    const inner = files.write(
+      'inner.json',
+      JSON.stringify({ plan: 'inner', guards: ['screen'], steps }),
+    );
+    const asked = script(() => 'Done.');
+    await (await agent({ guards: undefined, steps: [{ id: 'outer', skill: inner }] })).outcome;
+    expect(asked().map(({ text }) => text.trim())).toEqual(['[email]']);
   });
 
   it('lets a guard ask a model, unguarded and within the budget of the run', async () => {
@@ -292,6 +312,32 @@ it('limits guard code that declares none, and only with a skill', async () => {
   expect(await under('screenTool')).toMatchObject({
     error: { code: 'GUARD_BLOCKED', message: expect.stringContaining('SKILL_NOT_FOUND') },
   });
+});
+
+it("an agent profile's guards cover its planner and its run, and a planner can add none", async () => {
+  const steps = [
+    {
+      id: 'a',
+      skill: 'ask_model',
+      input: { model: 'small', prompt: '${input.text}', maxTokens: 10 },
+    },
+  ];
+  const profile = {
+    name: 'p',
+    planner: { name: 'model', model: 'small' },
+    grants,
+    guards: [{ name: 'screen', on: ['prompt'] }],
+  };
+  const goal = { goal: 'write to ada@shop.com', input: { text: 'bob@shop.com' }, profile };
+  const asked = script(
+    ({ before }) =>
+      [JSON.stringify({ plan: 'p', guards: ['./x'], steps }), JSON.stringify({ plan: 'p', steps })][
+        before
+      ] ?? 'Done.',
+  );
+  expect(await runGoal(node, goal)).toMatchObject({ value: { text: 'Done.' } });
+  expect(asked()[1].text).toContain('no guards in a plan that a planner writes');
+  expect(JSON.stringify(asked())).not.toContain('@shop.com');
 });
 
 it.each([['screen'], [[{ name: 'screen', on: ['results'] }]], [[{ skill: 'screen' }]]])(
