@@ -176,6 +176,7 @@ export { CATALOG_PARTS, FAILURE_CATALOG } from './failures/catalog.ts';
 export { type CatalogEntry, type KnownFailure, RETRY_ADVICE } from './failures/catalog-entry.ts';
 export { catalogEntryOf, type Diagnosis, diagnosisOf } from './failures/diagnosis.ts';
 export { GROUPINGS, type Grouping, groupFailures, otherWordings } from './failures/grouping.ts';
+export { thrownStatusOf } from './failures/http-status.ts';
 export { MAST_MODES } from './failures/mast.ts';
 export { PLAYBOOK, type TriageLabel } from './failures/playbook.ts';
 export { TRIAGE } from './failures/triage.ts';
@@ -269,6 +270,7 @@ export type {
   Timers,
   WhileAway,
 } from './interfaces/ports.ts';
+export { SEARCH_MODES } from './interfaces/search-modes.ts';
 export {
   BUCKETS,
   BUCKETS_WITHOUT_MARKERS,

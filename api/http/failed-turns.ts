@@ -63,6 +63,7 @@ const timeOf = (ms: number): string => new Date(ms).toISOString();
 
 const viewOf = ({
   why,
+  status: _,
   wordings,
   firstAtMs,
   lastAtMs,

@@ -422,5 +422,7 @@ export function viewOf(report: RunReport): RunView {
 export function explainedViewOf(report: RunReport): RunView {
   const view = viewOf(report);
   const { error } = view;
-  return error ? { ...view, error: { ...error, ...diagnosisOf(error.code, error.detail) } } : view;
+  if (!error) return view;
+  const diagnosis = diagnosisOf(error.code, error.detail, report.thrownStatus);
+  return { ...view, error: { ...error, ...diagnosis } };
 }

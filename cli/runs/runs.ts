@@ -273,7 +273,11 @@ function reportLines(report: RunReport): readonly string[] {
       ),
     ]);
   if (error !== null) fields.push(['error', red(printable(error))]);
-  const { known } = diagnosisOf(run.code ?? report.pauseCode ?? '', error ?? '');
+  const { known } = diagnosisOf(
+    run.code ?? report.pauseCode ?? '',
+    error ?? '',
+    report.thrownStatus,
+  );
   if (known)
     fields.push(
       ['cause', `${known.cause} ${RETRY_ADVICE[known.retry]} (${known.id})`],

@@ -16,6 +16,7 @@ import {
   stackOf,
   type TimerHandle,
   type Timers,
+  thrownStatusOf,
 } from '../../contracts/index.ts';
 import type { TurnReport } from './turn-report.ts';
 
@@ -146,7 +147,7 @@ export class FailureLog {
     }
     const facts = factsOf(report, error);
     // One line of code can meet a rate limit and an expired key, which need different fixes.
-    const [entry = ''] = catalogEntryOf(error.code, error.message) ?? [];
+    const [entry = ''] = catalogEntryOf(error.code, error.message, thrownStatusOf(error)) ?? [];
     const detail = (facts.at ?? maskedMessage(error.message.replace(report.address, ''))) + entry;
     const known = this.#tallies.get(idOf(facts, detail));
     if (known) return known;
@@ -183,6 +184,7 @@ export class FailureLog {
       attempt: report.attempt,
       delayMs: report.retryInMs,
       error: error.message.slice(0, MESSAGE_LENGTH),
+      status: thrownStatusOf(error),
       stack: isFirst ? stackOf(error)?.slice(0, STACK_LENGTH) : undefined,
       ...logIdsOf(report),
       actor: report.address,

@@ -34,6 +34,8 @@ export interface FailedTurns {
   readonly at: string | null;
   /** The message of the newest failure that was logged. */
   readonly why: string;
+  /** The HTTP status of the error that it threw, if it has one. */
+  readonly status?: number;
   readonly stack: string | null;
   /** Includes the failures whose log lines were suppressed. */
   readonly count: number;

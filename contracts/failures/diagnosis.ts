@@ -3,6 +3,7 @@ import type { ErrorCode } from '../errors/error-table.ts';
 import { FAILURE_CATALOG } from './catalog.ts';
 import type { CatalogEntry, KnownFailure } from './catalog-entry.ts';
 import type { TriageLabel } from './playbook.ts';
+import { entryByTerms } from './terms.ts';
 import { TRIAGE } from './triage.ts';
 
 /** What Skein can say about a failure beside its message. */
@@ -30,10 +31,14 @@ export const QUOTING_CODES: ReadonlySet<string> = new Set<ErrorCode>([
 /** A failed turn's log line keeps no more, and the limit bounds the time that matching takes. */
 const LENGTH_MAX = 1_000;
 const PLACE = /^(?:step \S+: )?(?:(?:\S+ ){1,3}?(?:threw|failed while handling \S+) )?/;
+/** Skein's own words before a service's answer, whose "model" is no term of that answer. */
+const SERVICE = /^model \S+ (?:failed|rejected the call)/;
 const NAMED_STATUS =
   /\b(?:status(?:[ _]?code)?|(?:response|error) code|HTTP)["':= ]{1,3}(\d{3})\b/i;
 /** SDKs start a message with the status. A plain `Error` may start with a count instead. */
 const LEADING_STATUS = /(?:\wError: |Error: (?=\d{3} [A-Z{])|: \[)(\d{3}) /;
+/** An application's own error can have the same terms, as in "car model not found". */
+const GUESS = 'The message only suggests this cause.';
 const ENTRIES = Object.entries(FAILURE_CATALOG);
 
 /** Returns the message without the names of the step and the code that threw, and without URLs, whose words say nothing about the cause. */
@@ -43,24 +48,32 @@ export const quotedText = (message: string): string =>
     .replace(PLACE, '')
     .replace(/\bhttps?:\/\/\S+/g, '…');
 
-/** Returns the entry that matches the wording, or else the HTTP status, or else the code. */
+/**
+ * Returns the entry that matches the wording, or else the HTTP status, or else the terms. An error that
+ * quotes nothing is matched by its code. `thrownStatus` is the status of the error that was thrown.
+ */
 export function catalogEntryOf(
   code: string,
   message: string,
+  thrownStatus?: number,
 ): readonly [id: string, entry: CatalogEntry] | undefined {
   if (!QUOTING_CODES.has(code))
     return ENTRIES.find(([, { codes }]) => codes?.some((each) => each === code));
   const text = quotedText(message);
-  const status = Number((NAMED_STATUS.exec(text) ?? LEADING_STATUS.exec(text))?.[1]);
-  return (
-    ENTRIES.find(([, { wording }]) => wording?.test(text)) ??
-    ENTRIES.find(([, { statuses }]) => statuses?.includes(status))
-  );
+  const worded = ENTRIES.find(([, { wording }]) => wording?.test(text));
+  if (worded) return worded;
+  const status =
+    thrownStatus ?? Number((NAMED_STATUS.exec(text) ?? LEADING_STATUS.exec(text))?.[1]);
+  const byStatus = ENTRIES.find(([, { statuses }]) => statuses?.includes(status));
+  if (byStatus && !byStatus[1].isBroad) return byStatus;
+  const byTerms = entryByTerms(text.replace(SERVICE, ''));
+  const [id, entry] = ENTRIES.find(([each]) => each === byTerms) ?? [];
+  return id && entry ? [id, { ...entry, cause: `${GUESS} ${entry.cause}` }] : byStatus;
 }
 
 /** `code` is any text, because a newer node may have recorded it. */
-export function diagnosisOf(code: string, message: string): Diagnosis {
-  const found = catalogEntryOf(code, message);
+export function diagnosisOf(code: string, message: string, thrownStatus?: number): Diagnosis {
+  const found = catalogEntryOf(code, message, thrownStatus);
   if (!found)
     return { triage: Object.hasOwn(TRIAGE, code) ? TRIAGE[code as ErrorCode] : null, known: null };
   const [id, { triage, cause, retry, next }] = found;

@@ -14,6 +14,8 @@ export interface GroupedFacts {
   readonly place: string;
   readonly code: string;
   readonly message: string;
+  /** The HTTP status of the error that was thrown. */
+  readonly status?: number | undefined;
 }
 
 interface Group<T> {
@@ -34,8 +36,8 @@ export function groupFailures<T>(
   const exact = new Map<string, Group<T>>();
   const byScope = new Map<string, Group<T>[]>();
   for (const item of items) {
-    const { place, code, message } = factsOf(item);
-    const [id, entry] = catalogEntryOf(code, message) ?? [];
+    const { place, code, message, status } = factsOf(item);
+    const [id, entry] = catalogEntryOf(code, message, status) ?? [];
     // The mask hides statuses and quoted responses, so the catalog has to keep those apart.
     const scope = JSON.stringify([place, code, id]);
     const key = scope + maskedMessage(message);

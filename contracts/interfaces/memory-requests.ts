@@ -3,13 +3,14 @@
 import Type from 'typebox';
 import { LIMITS } from '../limits.ts';
 import { closed, fits } from '../validation/check.ts';
+import { SEARCH_MODES } from './search-modes.ts';
 
 /** The goal may be the whole message that the agent has to answer. */
 const GOAL_LENGTH = 100_000;
 const agent = Type.String({ minLength: 1, maxLength: 64 });
 const text = Type.String({ pattern: '\\S', maxLength: LIMITS.memoryTextLength });
 const limit = Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000 }));
-const mode = Type.Optional(Type.Enum(['hybrid', 'vector', 'keyword', 'conversation']));
+const mode = Type.Optional(Type.Enum(SEARCH_MODES));
 /** The last millisecond of the year 9999. */
 const LATEST_MS = 253_402_300_799_999;
 const ids = Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: 100 });

@@ -48,7 +48,9 @@ export const failuresPage = (): string =>
     'Known failures',
     'contracts/failures/',
     `An [error code](errors.md) such as \`TOOL_THREW\` says where a failure arose, but often not why. Skein therefore looks the
-message up in a catalog of ${Object.keys(FAILURE_CATALOG).length} known failures, by its wording and then by its HTTP status.
+message up in a catalog of ${Object.keys(FAILURE_CATALOG).length} known failures, by its wording and then by the HTTP status in the
+message or on the thrown error. If neither matches, it looks for the terms that services use for a cause, and then says that the
+message only suggests that cause.
 [\`skein failures\`](../guides/sre.md#failures), \`skein runs show\`, the console and the HTTP API show the entry, and
 \`skein explain ID\` prints one. The catalog only advises: it does not change what Skein retries.`,
     '## Catalog',
@@ -80,13 +82,13 @@ that are in a group. These are the figures for the model-labelled messages in \`
           '0.93',
         ],
         [
-          '17 from public issues, mostly without an HTTP status, before the catalog had them',
-          '1.00',
-          '0.17',
+          '29 from public issues, mostly without an HTTP status, that were not used for tuning',
+          '0.97',
+          '0.64',
         ],
       ],
     ),
-    'So a new wording from a service usually appears as a cause of its own, and without an explanation, unless the message names an HTTP status.',
+    'So the goal of a recall of 0.8 is not met for unseen messages without a status, and one cause can appear as several groups.',
     '## Playbook',
     'Every error code has a triage label, which says who can end the failure. The label of a known failure takes precedence.',
     ...playbook(),

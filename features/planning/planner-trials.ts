@@ -11,6 +11,7 @@ import {
   type Result,
   type RunId,
   type SkeinError,
+  thrownStatusOf,
   valueIn,
 } from '../../contracts/index.ts';
 import { choiceOf } from './choose-planner.ts';
@@ -51,8 +52,8 @@ export interface PlannerContest {
 const LABELS = { experiment: 'evolution' };
 
 /** An outage says nothing about the version that met it. But a plan is to blame for a service that it chose to call. */
-function isOutage({ code, message }: SkeinError, isOfPlanning: boolean): boolean {
-  const { triage } = diagnosisOf(code, message);
+function isOutage(error: SkeinError, isOfPlanning: boolean): boolean {
+  const { triage } = diagnosisOf(error.code, error.message, thrownStatusOf(error));
   return (
     triage === 'infrastructure' ||
     triage === 'capacity' ||

@@ -16,6 +16,7 @@ import {
   sourcePositionOf,
   stackOf,
   success,
+  thrownStatusOf,
   thrownValueOf,
   type Usage,
   type WaitReason,
@@ -75,6 +76,8 @@ export interface RunReport extends BudgetReport {
   readonly stack?: string;
   /** The source position at which its error was thrown. */
   readonly thrownAt?: string;
+  /** The HTTP status of that error, if it has one. */
+  readonly thrownStatus?: number;
   /** The input of the run. */
   readonly input: Json;
   /** The run and the step that this run was forked from, or null if it is not a fork. */
@@ -181,6 +184,7 @@ async function reportOf(
   const thrown = outcome?.ok === false ? thrownValueOf(outcome.error) : undefined;
   const stack = outcome?.ok === false ? stackOf(outcome.error) : undefined;
   const thrownAt = outcome?.ok === false ? sourcePositionOf(outcome.error) : undefined;
+  const thrownStatus = outcome?.ok === false ? thrownStatusOf(outcome.error) : undefined;
   const missingCode = outcome ? undefined : missingActorCodeIn(record);
   const report: CachedReport = {
     // The index has this code only while the run is suspended.
@@ -200,6 +204,7 @@ async function reportOf(
     ...(thrown !== undefined && { thrown }),
     ...(stack !== undefined && { stack }),
     ...(thrownAt !== undefined && { thrownAt }),
+    ...(thrownStatus !== undefined && { thrownStatus }),
     ...(outcome?.ok && !outcome.continuedAs ? { value: outcome.value } : {}),
     forkOf: record.started.forkOf ?? null,
     labels: Object.entries(record.labels).map((pair) => pair.join('=')),

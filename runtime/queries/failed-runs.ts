@@ -30,7 +30,7 @@ export interface FailedRuns extends Diagnosis {
   readonly runs: readonly string[];
 }
 
-type Report = Pick<RunReport, 'run' | 'failed' | 'error' | 'thrownAt' | 'labels'>;
+type Report = Pick<RunReport, 'run' | 'failed' | 'error' | 'thrownAt' | 'thrownStatus' | 'labels'>;
 type ReadReport = (run: RunSummary) => Promise<Result<RunReport>>;
 
 const CONCURRENCY = 16;
@@ -49,20 +49,26 @@ export async function failedRunsOf(
   const failures = reports.map((report) => ({
     place: placeOf(report),
     why: report.error ?? '',
+    status: report.thrownStatus,
     run: report.run,
   }));
   return groupFailures(
     failures,
-    ({ place, why }) => ({ place: JSON.stringify(place), code: place.code, message: why }),
+    ({ place, why, status }) => ({
+      place: JSON.stringify(place),
+      code: place.code,
+      message: why,
+      status,
+    }),
     grouping,
   )
     .map((group): FailedRuns => {
-      const [{ place, why, run }] = group;
+      const [{ place, why, status, run }] = group;
       return {
         ...place,
         why,
         wordings: otherWordings(group.map((each) => each.why)),
-        ...diagnosisOf(place.code, why),
+        ...diagnosisOf(place.code, why, status),
         lastAtMs: run.changedAtMs,
         runs: group.map((each) => each.run.runId),
       };

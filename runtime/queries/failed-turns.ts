@@ -50,6 +50,7 @@ const LineSchema = Type.Object({
   trigger: Type.Optional(TriggerSchema),
   attempt: Type.Optional(Type.Integer()),
   error: optionalText,
+  status: Type.Optional(Type.Integer()),
   stack: optionalText,
   correlationId: optionalText,
   suppressed: Type.Optional(Type.Integer({ minimum: 1 })),
@@ -72,6 +73,7 @@ export const isFailedTurnList = fits(
         code: Type.String(),
         at: orNull,
         why: Type.String(),
+        status: Type.Optional(Type.Integer()),
         stack: orNull,
         count: Type.Integer(),
         firstAtMs: Type.Number(),
@@ -131,6 +133,7 @@ function causeOf(line: Static<typeof LineSchema>): FailedTurns {
     code: line.code,
     at: line.at ?? null,
     why: line.error ?? '',
+    ...(line.status !== undefined && { status: line.status }),
     stack: line.stack ?? null,
     count: line.suppressed ?? 1,
     firstAtMs: atMs,
@@ -139,10 +142,16 @@ function causeOf(line: Static<typeof LineSchema>): FailedTurns {
   };
 }
 
+/** A line that counts suppressed failures has neither. */
+const wordingOf = (cause?: FailedTurns): Pick<FailedTurns, 'why' | 'status'> => ({
+  why: cause?.why ?? '',
+  ...(cause?.status !== undefined && { status: cause.status }),
+});
+
 /** Takes failures of one cause, newest first. */
 const sumOf = (alike: readonly FailedTurns[]): FailedTurns => ({
   ...(alike[0] as FailedTurns),
-  why: alike.find(({ why }) => why !== '')?.why ?? '',
+  ...wordingOf(alike.find(({ why }) => why !== '')),
   stack: alike.find(({ stack }) => stack !== null)?.stack ?? null,
   count: alike.reduce((sum, { count }) => sum + count, 0),
   firstAtMs: alike.reduce((first, each) => Math.min(first, each.firstAtMs), Infinity),
@@ -165,11 +174,12 @@ export function explainTurns(
 ): readonly ExplainedTurns[] {
   const groups = groupFailures(
     causes.toSorted((a, b) => b.lastAtMs - a.lastAtMs),
-    ({ tenant, kind, method, version, at, code, why, fingerprint }) => ({
+    ({ tenant, kind, method, version, at, code, why, status, fingerprint }) => ({
       // If all lines of a cause were suppressed, it has no message to compare.
       place: JSON.stringify([tenant, kind, method, version, at, why === '' && fingerprint]),
       code,
       message: why,
+      status,
     }),
     grouping,
   );
@@ -177,7 +187,7 @@ export function explainTurns(
     .map((alike) => ({
       ...sumOf(alike),
       wordings: otherWordings(alike.map(({ why }) => why)),
-      ...diagnosisOf(alike[0].code, alike[0].why),
+      ...diagnosisOf(alike[0].code, alike[0].why, alike[0].status),
     }))
     .sort((a, b) => b.count - a.count);
 }

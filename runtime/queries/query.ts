@@ -122,7 +122,7 @@ export type Query =
   /** Lists the newest documents of the index that `agent` names. */
   | ({ readonly kind: 'documents' } & IndexScope)
   /** Searches the index that `agent` names. */
-  | ({ readonly kind: 'passages'; readonly goal: string } & IndexScope)
+  | ({ readonly kind: 'passages'; readonly goal: string } & IndexScope & Pick<RecallQuery, 'mode'>)
   /** Returns the audit log, oldest first. */
   | ({ readonly kind: 'audit' } & AuditFilter & AuditScope)
   /** Summarises the audit log. */

@@ -115,7 +115,9 @@ export const REPRODUCTIONS: Readonly<Record<string, Reproduction>> = {
     message: 'Signature expired: 20270101T100000Z is now earlier than 20270101T101500Z',
   },
   'credential-rejected': refusal(401, 'invalid x-api-key'),
-  'permission-missing': refusal(403, 'Forbidden'),
+  'permission-missing': {
+    tool: () => Promise.reject(Object.assign(new Error('no'), { status: 403 })),
+  },
   'rate-limited': refusal(
     429,
     'Rate limit reached for gpt-4o in organization org-1 on tokens per min (TPM): Limit 30000, Used 29937, Requested 385.',
@@ -124,7 +126,7 @@ export const REPRODUCTIONS: Readonly<Record<string, Reproduction>> = {
   'gateway-failed': { path: '/504' },
   'service-error': { path: '/500' },
   'request-too-large': refusal(413, 'Request exceeds the maximum allowed number of bytes.'),
-  'resource-not-found': refusal(404, 'Not Found'),
+  'resource-not-found': { skill: 'throw Object.assign(new Error("no"), { status: 404 });' },
   'recipient-rejected': {
     message: "Can't send mail - all recipients were rejected: 550 5.1.1 User unknown",
   },

@@ -2,6 +2,7 @@
 import { Option } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../../../cli/shared/command.ts';
 import { oneValue, wholeNumber } from '../../../cli/shared/flags.ts';
+import { SEARCH_MODES } from '../../../contracts/index.ts';
 import type { MemoryOptions } from './memory.ts';
 
 export function addCommands(program: CliCommand): void {
@@ -19,6 +20,11 @@ export function addCommands(program: CliCommand): void {
     .option('--tenant <name>', 'tenant that owns the agent or index (default: default)', oneValue)
     .option('--limit <facts>', 'maximum number of results (default: 20)', wholeNumber(1, 1_000))
     .addOption(
+      new Option('--mode <mode>', 'how to search for the goal (default: hybrid)').choices(
+        SEARCH_MODES,
+      ),
+    )
+    .addOption(
       new Option('--tokens <number>', 'maximum total size of the facts, in tokens')
         .argParser(wholeNumber(1, 100_000))
         .conflicts('index'),
@@ -30,6 +36,7 @@ export function addCommands(program: CliCommand): void {
     )
     .option('--forget-all', "permanently delete all of the agent's facts, or the whole index")
     .onlyWith('agent', ['--limit', '--tokens'])
+    .onlyWith('goal', ['--mode'])
     .notWith('--forget', ['--limit', '--tokens'])
     .notWith('--forget-all', ['--limit', '--tokens'])
     .handle(async (options: MemoryOptions, agent?: string, goal?: string) =>

@@ -18,12 +18,13 @@ import {
   printable,
   type TenantId,
 } from '../../../contracts/index.ts';
-import type { Query, QueryAnswers } from '../../../runtime/index.ts';
+import type { Query, QueryAnswers, RecallQuery } from '../../../runtime/index.ts';
 
 export interface MemoryOptions extends GlobalOptions {
   readonly index?: boolean;
   readonly tenant?: TenantId;
   readonly limit?: number;
+  readonly mode?: RecallQuery['mode'];
   readonly tokens?: number;
   readonly forget?: readonly string[];
   readonly forgetAll?: boolean;
@@ -138,8 +139,13 @@ const searchCommand = (agent: string, goal: string, options: MemoryOptions): Pro
 const LIST_INDEXES = 'To list the indexes: skein memory --index';
 const scopeOf = (
   agent: string,
-  { tenant = DEFAULT_TENANT, limit = 20 }: MemoryOptions,
-): { agent: string; tenant: TenantId; limit: number } => ({ agent, tenant, limit });
+  { tenant = DEFAULT_TENANT, limit = 20, mode }: MemoryOptions,
+): { agent: string; tenant: TenantId; limit: number } => ({
+  agent,
+  tenant,
+  limit,
+  ...(mode && { mode }),
+});
 const dayOf = (atMs: number): string => new Date(atMs).toISOString().slice(0, 10);
 const printText = (text: string): void =>
   printLine(`  ${wrap(printable(text.replace(/\s+/g, ' ').trim()), 2)}`);

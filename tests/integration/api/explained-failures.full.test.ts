@@ -122,6 +122,32 @@ it('keeps the groups of --json unless likeness is requested', async () => {
   ]);
 });
 
+it('explains a run and a turn by the status of the error, which is not in its message', async () => {
+  const tenant = app.tenant('bank');
+  await tenant.configure({});
+  const withStatus = (source: string) =>
+    source.replace('new Error(message)', 'Object.assign(new Error("no"), { status: message })');
+  await tenant.deploy({
+    files: {
+      'clerk.ts': withStatus(THROWERS['clerk.ts']),
+      'sync.ts': withStatus(THROWERS['sync.ts']),
+    },
+  });
+  const bank = clientOf('bank', 'runner');
+  for (const status of [401, 429]) {
+    const run = await tenant.start('sync', status);
+    await expect(run.result()).rejects.toThrow('no');
+    await expect(bank.ask('clerk', 'a', 'answer', status)).rejects.toThrow('no');
+    expect((await bank.get(run.id)).error?.known).not.toBeNull();
+    expect(await prose('runs', 'show', run.id)).toMatch(/cause The service/);
+  }
+  for (const { causes } of [await bank.failedRuns(), await bank.failedTurns()])
+    expect(causes.map(({ known }) => known?.id).sort()).toEqual([
+      'credential-rejected',
+      'rate-limited',
+    ]);
+});
+
 it('explains a known failure by its ID, and a code with its playbook entry', async () => {
   expect(await prose('explain', 'agent-loop')).toMatch(
     /^agent-loop: The agent kept.*Triage: model.* 1\. Read/,

@@ -148,6 +148,7 @@ completion bash
 memory
 ! memory helper
 ! memory helper kettle
+! memory helper kettle --index
 ! memory helper --forget-all
 receipt DONE
 verify RECEIPT
@@ -185,6 +186,7 @@ export const VALUES = {
   '--legacy': 'sorted-keys',
   '--level': 'error',
   '--limit': '1',
+  '--mode': 'keyword',
   '--message': 'channel/1',
   '--min-duration': '1h',
   '--model-latency-threshold': '5s',

@@ -134,6 +134,9 @@ function reproduce(id: string, how: Reproduction): Promise<StructuredOutcome> {
 
 it.each(Object.entries(REPRODUCTIONS))('explains a run as %s', async (id, how) => {
   const { runId } = await reproduce(id, how);
-  const { run, error } = valueIn(await node.query({ kind: 'run', run: runId }));
-  expect(diagnosisOf(run.code ?? '', error ?? '').known?.id, `${run.code}: ${error}`).toBe(id);
+  const { run, error, thrownStatus } = valueIn(await node.query({ kind: 'run', run: runId }));
+  expect(
+    diagnosisOf(run.code ?? '', error ?? '', thrownStatus).known?.id,
+    `${run.code}: ${error}`,
+  ).toBe(id);
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { encodeThrown } from '../../../contracts/errors/thrown-values.ts';
 import { QUOTING_CODES } from '../../../contracts/failures/diagnosis.ts';
 import {
   CATALOG_PARTS,
@@ -11,9 +12,12 @@ import {
   otherWordings,
   PLAYBOOK,
   TRIAGE,
+  thrownStatusOf,
 } from '../../../contracts/index.ts';
 import { labelledMessages, qualityOf } from '../../support/grouping-quality.ts';
 import { REPRODUCTIONS } from '../../support/known-failures.ts';
+
+const failing = (fields) => Object.assign(new Error('no'), fields);
 
 describe('the catalog of known failures', () => {
   it('has at least 60 entries, each with a run that causes it', () => {
@@ -52,9 +56,35 @@ describe('the catalog of known failures', () => {
     ['a URL', 'TOOL_THREW', 'sync threw Error: https://docs.test/rate-limit-exceeded has no title'],
     ['a number that is no status', 'TOOL_THREW', 'sync threw Error: order 429 has no items'],
     ['a count at the start', 'TOOL_THREW', 'sync threw Error: 500 rows are invalid'],
+    ['a business rule', 'TOOL_THREW', 'pay threw Error: the card has reached its spending total'],
+    ['a link', 'TOOL_THREW', 'reset threw Error: the password reset link has expired'],
+    ['a closed shop', 'TOOL_THREW', 'buy threw Error: the shop is closed for maintenance'],
     ['an input that Skein quotes', 'INPUT_INVALID', 'found "too many requests", expected a number'],
   ])('takes %s for no known failure', (_, code, message) => {
     expect(diagnosisOf(code, message)).toEqual({ triage: TRIAGE[code], known: null });
+  });
+
+  it('recognizes a new wording by its terms, and says that this is a guess', () => {
+    const known = (message, status) => diagnosisOf('TOOL_THREW', message, status).known;
+    const message = 'sync threw QuotaError: 61 calls in the last minute are above your plan';
+    expect(known(message)).toMatchObject({ id: 'rate-limited' });
+    expect(known(message)?.cause).toMatch(/^The message only suggests/);
+    expect(known(message, 402)).toMatchObject({ id: 'credit-exhausted' });
+    expect(known(message, 402)?.cause).toMatch(/^Your account/);
+  });
+
+  it.each([
+    ['a tool', 'TOOL_THREW', { thrown: encodeThrown(failing({ status: 429 })) }],
+    ['a cause', 'TOOL_THREW', { properties: { cause: { response: { status: 429 } } } }],
+    ['an SDK of AWS', 'SKILL_THREW', { properties: { $metadata: { httpStatusCode: 429 } } }],
+    ['a skill', 'SKILL_THREW', { status: 429 }],
+  ])('reads the status of the error of %s', (_, code, details) => {
+    expect(thrownStatusOf({ code, details })).toBe(429);
+  });
+
+  it('takes neither a success nor a text for the status of an error', () => {
+    for (const status of [200, '429', 'failed'])
+      expect(thrownStatusOf({ code: 'SKILL_THREW', details: { status } })).toBeUndefined();
   });
 
   it('has no label for the code of a newer release', () => {
@@ -105,4 +135,9 @@ describe('the grouping of failures', () => {
       expect(recall).toBeGreaterThanOrEqual(0.8);
     },
   );
+
+  it('keeps its precision, and the recall that the manual states, on unseen messages', () => {
+    const { precision, recall } = qualityOf(labelledMessages('unseen'), 'likeness');
+    expect([precision, recall].map((share) => share.toFixed(2))).toEqual(['0.97', '0.64']);
+  });
 });
