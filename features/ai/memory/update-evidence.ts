@@ -2,6 +2,7 @@
  * Weighs the evidence that a newer fact answers a question in place of an older one, although it is
  * worded differently. No single sign is enough, because each also occurs in unrelated facts.
  */
+import { ANSWER_KINDS, type AnswerKind, kindAskedBy } from './answer-kinds.ts';
 import { type Attribute, attributesAskedBy } from './attributes.ts';
 import { type Claim, haveValueOf, VALUE_KINDS } from './claims.ts';
 import type { Scored } from './scored.ts';
@@ -11,6 +12,7 @@ export interface Question {
   /** The stems of its keywords. */
   readonly words: ReadonlySet<string>;
   readonly attributes: readonly Attribute[];
+  readonly kind: AnswerKind | undefined;
   /** The cosine similarity of each fact to the question, by ID, where it is known. */
   readonly similarities: ReadonlyMap<string, number>;
 }
@@ -20,33 +22,34 @@ export function questionOf(goal: string, found: readonly Scored[]): Question {
   for (const { entry, similarity } of found)
     if (similarity !== undefined) similarities.set(entry.id, similarity);
   const words = stemsOf(goal);
-  return { words, attributes: attributesAskedBy(words), similarities };
+  return { words, attributes: attributesAskedBy(words), kind: kindAskedBy(goal), similarities };
 }
 
-/** The weights come from a logistic regression on the tuning sets in `tests/fixtures/memory`. */
+/** The weights start from a logistic regression on the tuning sets in `tests/fixtures/memory`. */
 const WEIGHTS = {
   /** The facts have the same name or the same speaker as their subject. */
-  subject: 1.75,
+  subject: 1.2,
   /** The newer fact has any further word of the older one, of the question or of its attribute. */
-  topic: 1.25,
+  topic: 1.55,
   /** The share of the older fact's words that it repeats. */
-  overlap: 2.75,
-  /** The share that it repeats of the words that made the older fact match. */
-  focus: 1,
+  overlap: 1.1,
   /** It repeats up to two words that the question lacks, such as the old value. */
-  context: 1.5,
-  sameAttribute: 2.25,
+  context: 0.8,
+  sameAttribute: 1.25,
   otherAttribute: -1.25,
-  otherValue: 1.25,
+  otherValue: 0.9,
+  /** The older fact answers with a time, an amount or a name, and it has no other one. */
+  noAnswer: -2.15,
+  /** It has no new answer of the kind that the question asks for. */
+  noAskedAnswer: -0.6,
   /** Its vector is about as close to the question as that of the older fact. */
-  similarity: 2,
-  change: 3.75,
-  event: 3.25,
-  addition: -0.5,
-  /** The older fact is news itself. */
-  olderChange: -1.25,
+  similarity: 1.75,
+  change: 3.1,
+  event: 2.5,
+  /** It replaces a value, unless that is clearly of another attribute. */
+  replacement: 1.5,
   /** A long fact says several things, and is seldom outdated as a whole. */
-  olderLength: -4.25,
+  olderLength: -1.05,
 } as const;
 type Signs = Readonly<Record<keyof typeof WEIGHTS, number | boolean>>;
 
@@ -62,9 +65,9 @@ interface Common {
 }
 
 /** From this much evidence, a fact counts as an update. */
-export const ENOUGH_EVIDENCE = 6.25;
+export const ENOUGH_EVIDENCE = 4.8;
 /** Of two updates of one fact, the later needs only this much to outdate the other. */
-export const SOME_EVIDENCE = 4.5;
+export const SOME_EVIDENCE = 3.3;
 /** The number of keywords from which a fact counts as long. */
 const LONG = 12;
 /** The ratios of two facts' distances from the question at which they are alike, and unlike. */
@@ -113,26 +116,39 @@ function signsOf(
   const name = fullNameOf(subjects, older);
   const [before, after] = [older.words.difference(name), newer.words.difference(name)];
   const repeated = before.intersection(after);
-  const focus = asked.difference(subjects);
   const statedBy = (words: ReadonlySet<string>): readonly Attribute[] =>
     question.attributes.filter(({ states }) => !states.isDisjointFrom(words));
   const [earlier, later] = [statedBy(before), statedBy(after)];
   const sameAttribute = later.some((attribute) => earlier.includes(attribute));
+  const topic = later.length > 0 || repeated.size > 0 || !after.isDisjointFrom(question.words);
   return {
     subject: subjects.size > 0 || arePersonal,
-    topic: later.length > 0 || repeated.size > 0 || !after.isDisjointFrom(question.words),
+    topic,
     overlap: repeated.size / (before.size || 1),
-    focus: focus.intersection(after).size / (focus.size || 1),
     context: Math.min(1, repeated.difference(asked).size / 2),
     sameAttribute,
     otherAttribute: earlier.length > 0 && !sameAttribute,
     otherValue: hasOtherValue(newer, older, question),
+    ...missingAnswers(newer, older, question),
     similarity: similarityOf(newer, older, question),
     change: newer.wording.news === 'change',
     event: newer.wording.news === 'event',
-    addition: newer.wording.isAddition,
-    olderChange: older.wording.news === 'change',
+    replacement: (topic || earlier.length === 0) && newer.wording.isReplacement,
     olderLength: Math.min(1, older.words.size / LONG),
+  };
+}
+
+function missingAnswers(
+  newer: Claim,
+  older: Claim,
+  { words, kind: asked }: Question,
+): Pick<Signs, 'noAnswer' | 'noAskedAnswer'> {
+  const hasNew = (kind: AnswerKind): boolean =>
+    !newer.wording.answers[kind].difference(words).isSubsetOf(older.words);
+  const kinds = ANSWER_KINDS.filter((kind) => !older.wording.answers[kind].isSubsetOf(words));
+  return {
+    noAnswer: kinds.length > 0 && !kinds.some(hasNew),
+    noAskedAnswer: asked !== undefined && !hasNew(asked),
   };
 }
 

@@ -1,10 +1,13 @@
 /** Reads the signs in a fact's English wording that it is, or is not, an update. */
+import { type Answers, answersIn } from './answer-kinds.ts';
 import { stemOf, wordsOf } from './words.ts';
 
 export interface Wording {
   /** Whether it reports a change, only an event, or neither. */
   readonly news: 'change' | 'event' | undefined;
-  readonly isAddition: boolean;
+  /** Whether it says that one thing takes the place of another. */
+  readonly isReplacement: boolean;
+  readonly answers: Answers;
   /** The stem of the relative whom it is about. */
   readonly relative: string | undefined;
   readonly numbers: ReadonlySet<string>;
@@ -20,9 +23,9 @@ const TRANSITION =
 /** A fact that reports an event, or a consequence, is more often news than one that describes a state. */
 const EVENT =
   /\b(?:ha(?:s|ve)(?: not)? (?:been|had|\w+(?:ed|en|wn|rn))|(?<!\b(?:is|are|be) )\w{3,}ed|got|gave|took|went|will|so|only)\b/i;
-/** These words say that a fact holds beside the others. */
-const ADDITION =
-  /\b(?:also|too(?=[.,;!]|$)|as well|still|another|second|staying|stays?|remains?)\b/i;
+/** These phrases say that one value takes the place of another. */
+const REPLACEMENT =
+  /\b(?:instead|rather than|no longer|any ?more|in future|(?:took|taken) over|succeeded|replaced|renamed|reassigned|rescheduled|rebooked|postponed|relocated|(?:switched|changed|moved|migrated|transferred|raised|lowered|reduced|cut|extended|lengthened|shortened|increased|upgraded|downgraded|up|down|back)\b.{0,30} (?:to|until)|(?:swapped|traded|left|gave up)\b.{0,30} for)\b/i;
 /** "Ada's sister" and "my wife" are other subjects than Ada and I. */
 const RELATIVE =
   /(?:['’]s|\b(?:my|our|his|her|their)) (sister|brother|mother|father|mom|mum|dad|parents|wife|husband|partner|girlfriend|boyfriend|son|daughter|aunt|uncle|cousin|friend|neighbou?r|colleague|boss|flatmate|roommate)\b/i;
@@ -48,7 +51,8 @@ export function wordingOf(
   const event = EVENT.test(text) ? 'event' : undefined;
   return {
     news: hasChanged || TRANSITION.test(text) ? 'change' : event,
-    isAddition: ADDITION.test(text),
+    isReplacement: REPLACEMENT.test(text),
+    answers: answersIn(text),
     relative: relative && stemOf(relative.toLowerCase()),
     numbers: new Set(text.toLowerCase().match(NUMBER)),
     kinds: KINDS.filter((kind) => kind.test(text)),

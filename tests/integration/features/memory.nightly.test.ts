@@ -194,7 +194,7 @@ it('ranks a new fact above an outdated one that nothing has replaced more often 
   };
   const without = await shareWith(0);
   expect(await shareWith(1_000)).toBeGreaterThanOrEqual(without);
-  expect(await shareWith(7 * 86_400_000)).toBeGreaterThan(Math.max(without, 0.65));
+  expect(await shareWith(7 * 86_400_000)).toBeGreaterThan(Math.max(without, 0.75));
 });
 
 it('finds more evidence with the mode conversation, above all if it is in several turns', {
@@ -270,5 +270,5 @@ it('ranks an update in other words above the outdated fact, and most unrelated f
     return leading / heldOut.length;
   };
   expect(await shareLeading('current')).toBeGreaterThanOrEqual(0.85);
-  expect(await shareLeading('unrelated')).toBeLessThan(0.25);
+  expect(await shareLeading('unrelated')).toBeLessThan(0.2);
 });

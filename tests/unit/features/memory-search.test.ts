@@ -356,6 +356,21 @@ describe('an update in other words', () => {
   });
 
   it.each([
+    [
+      'The bakery opens at seven.',
+      'The bakery started selling rye bread.',
+      'When does the bakery open?',
+    ],
+    [
+      'Claims are limited to 200 dollars.',
+      'Claims are now sent by post.',
+      'What is the limit for claims?',
+    ],
+  ])('keeps "%s" before "%s", which has no answer of its kind', async (older, newer, asked) => {
+    expect(await recalled([older, newer], { goal: asked })).toEqual([older, newer]);
+  });
+
+  it.each([
     'Ada started a pottery course.',
     'Ada moved to Rome.',
     "Ada's sister started a job at Globex.",
