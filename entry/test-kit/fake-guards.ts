@@ -17,10 +17,18 @@ export type FakeGuards = Readonly<
   Record<string, (input: GuardInput<Untyped>) => GuardVerdict | Promise<GuardVerdict>>
 >;
 
-/** Nothing is remembered between two requests, and no approver can release what a guard holds. */
+export interface FakeGuardsParts {
+  readonly fakes: FakeGuards | undefined;
+  /** The outcome for each text that the guards of this run or actor have seen. */
+  readonly memos: Map<string, Json>;
+  /** Receives the failed assertions of guards. */
+  readonly faults: unknown[];
+}
+
+/** No approver can release what a guard holds. */
 export function fakeGuards(
   declared: readonly ActiveGuard[],
-  fakes: FakeGuards = {},
+  { fakes = {}, memos, faults }: FakeGuardsParts,
 ): CallGuards | undefined {
   if (declared.length === 0) return undefined;
   const decide = async (name: string, input: GuardInput): Promise<Result<Json>> => {
@@ -37,13 +45,17 @@ export function fakeGuards(
     try {
       return success((await guard(input)) as Json);
     } catch (thrown) {
+      if (Object(thrown).name === 'AssertionError') faults.push(thrown);
       return failure('SERVICE_REFUSED', { service: name, reason: reasonOf(thrown) });
     }
   };
   const link: CallGuards['link'] = {
     ask: async ({ name }, input) => ({ result: await decide(name, input) }),
-    recall: async (keys) => success(keys.map(() => null)),
-    record: async () => success(null),
+    recall: async (keys) => success(keys.map((key) => memos.get(key) ?? null)),
+    record: async (record) => {
+      for (const [key, memo] of Object.entries(record.memos ?? {})) memos.set(key, memo);
+      return success(null);
+    },
   };
   return { declared, link };
 }

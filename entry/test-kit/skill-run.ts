@@ -77,6 +77,8 @@ export interface SkillExecution {
   readonly grants: CapabilityGrants;
   /** Default: those of the manifest. */
   readonly guards?: readonly ActiveGuard[] | undefined;
+  /** What the guards have decided in earlier calls of the same run or actor. Default: nothing. */
+  readonly guardMemos?: Map<string, Json>;
   readonly fakes: SkillFakes;
   readonly seed: string;
   readonly startWallMs: number;
@@ -120,7 +122,12 @@ async function execute(execution: SkillExecution): Promise<SkillRun> {
   const onItem = (item: Json): void => void items.push(item);
   const operator = { grants: execution.grants, secrets: effects.secret };
   const { grants, secrets } = withTenantSecrets(operator, manifest, fakes);
-  const outlets = { effects: { ...effects, secret: secrets }, onItem };
+  const guarding = fakeGuards(execution.guards ?? joinGuards(manifest.guards), {
+    fakes: fakes.guards,
+    memos: execution.guardMemos ?? new Map(),
+    faults,
+  });
+  const outlets = { effects: { ...effects, secret: secrets }, onItem, guarding };
   const { report, thrown } = await host({ ...execution, grants }, outlets, time);
   if (faults.length > 0) throw faults[0];
   const { result, tape, usage, outputHash } = report;
@@ -143,7 +150,7 @@ async function execute(execution: SkillExecution): Promise<SkillRun> {
 
 async function host(
   execution: SkillExecution,
-  outlets: Pick<RunRequest, 'effects' | 'onItem'>,
+  outlets: Pick<RunRequest, 'effects' | 'onItem' | 'guarding'>,
   time: SteppedTime,
 ): Promise<HostedSkill> {
   const { skill, manifest, input } = execution;
@@ -164,7 +171,6 @@ async function host(
     grants: execution.grants,
     withheld: withheldBy(execution.grantUsage ?? 'testSkill({ grants })', manifest),
     policy: grantsPolicy(execution.grants),
-    guarding: fakeGuards(execution.guards ?? joinGuards(manifest.guards), execution.fakes.guards),
     seed: execution.seed,
     startWallMs: execution.startWallMs,
     correlationId: CORRELATION_ID,

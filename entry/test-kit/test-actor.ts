@@ -234,6 +234,7 @@ export type DurableActorTest<Actor extends AnyDurableActor> = PublishedEvents<Ac
 
 /** An actor under test. Create one with `testActor`. */
 export class ActorTest {
+  readonly #guardMemos = new Map<string, Json>();
   readonly #options: ActorTestOptions;
   readonly #manifest: SkillManifest;
   readonly #store: KeyValue;
@@ -471,6 +472,7 @@ export class ActorTest {
       },
       grants: effectiveGrants(manifest.capabilities, grantsFrom(grants)),
       fakes: { ...fakes, kv: this.#store },
+      guardMemos: this.#guardMemos,
       seed: `${seed}/${this.#turns++}`,
       startWallMs: this.#nowMs,
     });

@@ -42,6 +42,7 @@ export class FakeCalls implements Surroundings {
   readonly #stores = new Map<string, Promise<KeyValue>>();
   /** The replies of actors by idempotency key, because an actor processes a repeated call once. */
   readonly #replies = new Map<string | undefined, Promise<Result<Json>>>();
+  readonly #guardMemos = new Map<string, Json>();
 
   /** @throws SkeinException with ARGUMENT_INVALID if a fake is not a valid tool. */
   constructor(parts: FakeCallsParts) {
@@ -158,6 +159,7 @@ export class FakeCalls implements Surroundings {
       input,
       grants,
       guards: invocation.guards,
+      guardMemos: this.#guardMemos,
       seed,
       startWallMs,
     });
