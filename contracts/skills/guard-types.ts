@@ -28,7 +28,7 @@ export interface GuardInput<Options = unknown> {
   readonly text: string;
   /** The model, as the request names it. */
   readonly model: string;
-  /** For a prompt, who speaks. `tool` stands for the description of a tool. */
+  /** For a prompt, who speaks. `tool` stands for the description or the schema of a tool. */
   readonly role?: 'system' | 'user' | 'assistant' | 'tool';
   /** The tool of a result, a call or a description. */
   readonly tool?: string;

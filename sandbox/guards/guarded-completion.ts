@@ -1,52 +1,16 @@
 /** Applies guards to `ctx.llm.complete`. */
-import { type Failure, type Json, type Result, success } from '../../contracts/index.ts';
-import type { CompletionResponse, ToolCall } from '../../entry/skill.ts';
+import { type Failure, failure, type Json, type Result, success } from '../../contracts/index.ts';
+import type { CompletionResponse } from '../../entry/skill.ts';
 import type { Completion, Models } from '../services/models.ts';
+import { partsOfAnswer, partsOfRequest } from './completion-parts.ts';
+import { fieldsOf } from './fields.ts';
 import type { TextSink } from './guard-link.ts';
 import type { Screening } from './screening.ts';
-import type { Part, Subject } from './subjects.ts';
+import { dropRewrittenReasoning } from './signed-reasoning.ts';
 import { Pump, TextGate } from './text-gate.ts';
 
-type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
-
-const fieldPart = <Name extends string>(
-  holder: Readonly<Record<Name, string>>,
-  name: Name,
-  subject: Omit<Subject, 'text'>,
-): Part => ({
-  subject: { ...subject, text: holder[name] },
-  replace: (text) => Object.assign(holder, { [name]: text }),
-});
-
-/** The provider's own spelling of the arguments is what a model gets back, so it takes precedence. */
-function callPart(call: Writable<ToolCall>, subject: Omit<Subject, 'text'>): Part {
-  const { arguments: verbatim, ...providerData } = Object(call.providerData);
-  return {
-    subject: { ...subject, tool: call.tool, text: verbatim ?? JSON.stringify(call.input) ?? '' },
-    replace: (text) => {
-      call.input = JSON.parse(text);
-      if (call.providerData) call.providerData = providerData;
-    },
-  };
-}
-
-function partsOfRequest({ messages, tools = [] }: Completion): readonly Part[] {
-  const toolOfCall = new Map<string, string>();
-  const said = messages.flatMap((message): readonly Part[] => {
-    if (message.role === 'tool') {
-      const tool = toolOfCall.get(message.call ?? '');
-      return [fieldPart(message, 'content', { on: 'result', ...(tool && { tool }) })];
-    }
-    const about = { on: 'prompt', role: message.role } as const;
-    const calls = (message.role === 'assistant' && message.calls) || [];
-    for (const { id, tool } of calls) toolOfCall.set(id, tool);
-    return [fieldPart(message, 'content', about), ...calls.map((call) => callPart(call, about))];
-  });
-  const described = tools.map((tool) =>
-    fieldPart(tool, 'description', { on: 'prompt', role: 'tool', tool: tool.name }),
-  );
-  return [...described, ...said];
-}
+/** The reason of the error that a request without `acceptIncomplete` gets for a refusal. */
+const QUOTED_REFUSAL = /^(the model refused to answer): (.+)$/s;
 
 /** Fails as the model does, with GUARD_BLOCKED or with APPROVAL_*. */
 export async function guardedCompletion(
@@ -58,6 +22,8 @@ export async function guardedCompletion(
   const request = structuredClone(asked);
   const refused = await screening.screenRequest(partsOfRequest(request));
   if (refused) return refused;
+  for (const call of request.messages.flatMap(({ calls = [] }) => calls))
+    dropRewrittenReasoning(fieldsOf(call.providerData?.message));
   const stream = request.stream ? sink : undefined;
   let shown = 0;
   const show = (text: string): void => {
@@ -91,25 +57,33 @@ async function askAndScreen(
       }),
   );
   const stopped = await pump?.request();
-  if (!received.ok) return received;
-  const answer = structuredClone(received.value) as unknown as Writable<CompletionResponse>;
+  if (!received.ok) return screenedFailure(received, screening);
+  const answer = structuredClone(received.value) as unknown as CompletionResponse;
   // A provider may ignore the request for a stream.
   const isStreamed = gate !== undefined && gate.original === answer.text;
-  const parts = [
-    ...(isStreamed ? [] : [fieldPart(answer, 'text', { on: 'answer' })]),
-    ...(answer.refusal
-      ? [fieldPart(answer as { refusal: string }, 'refusal', { on: 'answer' })]
-      : []),
-    ...(answer.calls ?? []).map((call) => callPart(call, { on: 'call' })),
-  ];
+  const parts = partsOfAnswer(answer, isStreamed ? ['refusal'] : ['text', 'refusal']);
   const refused = stopped ?? (await gate?.end()) ?? (await screening.screenParts(parts));
-  if (refused) return withUsage(refused, answer);
-  if (isStreamed) answer.text = gate.guarded;
-  return success(answer as unknown as Json);
+  if (refused) return withUsage(refused, answer.usage);
+  return success({ ...answer, ...(isStreamed && { text: gate.guarded }) } as unknown as Json);
+}
+
+/** An error that quotes the model's refusal reaches the same readers as an answer. */
+async function screenedFailure(failed: Failure, screening: Screening): Promise<Failure> {
+  const { code, details } = failed.error;
+  const { service, reason, usage } = fieldsOf(details);
+  const [, start, text] = QUOTED_REFUSAL.exec(String(reason)) ?? [];
+  if (code !== 'SERVICE_REFUSED' || text === undefined) return failed;
+  const used = usage as CompletionResponse['usage'];
+  const quoted = await screening.screenAnswer({ on: 'answer', text });
+  if (!quoted.ok) return withUsage(quoted, used);
+  // The request has failed, so a held text is left out instead of awaiting approval.
+  const shown = screening.isHolding ? `${start}` : `${start}: ${quoted.value}`;
+  if (shown === reason) return failed;
+  return failure('SERVICE_REFUSED', { service: String(service), reason: shown, usage: used });
 }
 
 /** A replay works out the cost of a blocked answer from its error. */
-const withUsage = ({ error }: Failure, { usage }: CompletionResponse): Failure =>
+const withUsage = ({ error }: Failure, usage: CompletionResponse['usage']): Failure =>
   error.code === 'GUARD_BLOCKED'
     ? { ok: false, error: { ...error, details: { ...error.details, usage } } }
     : { ok: false, error };

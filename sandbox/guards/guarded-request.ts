@@ -2,9 +2,11 @@
 import { failure, type Json, type Result, success } from '../../contracts/index.ts';
 import type { HttpClient, HttpHead, HttpReply, HttpSend } from '../../host/index.ts';
 import type { GuestRequest } from '../capabilities/http-request.ts';
+import { type Fields, fieldsOf } from './fields.ts';
 import { jsonOf } from './model-requests.ts';
 import type { Screening } from './screening.ts';
-import { type Fields, partsOfWireAnswer, partsOfWireRequest } from './wire-parts.ts';
+import { dropRewrittenReasoning } from './signed-reasoning.ts';
+import { partsOfWireAnswer, partsOfWireRequest } from './wire-parts.ts';
 import { WireStream } from './wire-stream.ts';
 
 type Answered = Extract<HttpReply, { readonly kind: 'answered' }>;
@@ -20,6 +22,8 @@ export async function screenedRequest(
   const before = JSON.stringify(body);
   const refused = await screening.screenRequest(partsOfWireRequest(body));
   if (refused) return refused;
+  if (Array.isArray(body.messages))
+    body.messages = body.messages.filter((message) => !dropRewrittenReasoning(fieldsOf(message)));
   const after = JSON.stringify(body);
   const { encoding: _, ...rest } = request;
   return success(after === before ? request : { ...rest, body: after });
@@ -93,6 +97,9 @@ async function screenedReply(
       'answer',
       'an answer that is neither JSON nor server-sent events',
     );
-  const refused = await screening.screenParts(partsOfWireAnswer(body));
+  const refused = await screening.screenParts([
+    ...partsOfWireAnswer(body),
+    ...(body.object === 'list' ? partsOfWireAnswer(body, ['data']) : []),
+  ]);
   return refused ?? success({ ...reply, headers, body: JSON.stringify(body) });
 }

@@ -17,6 +17,7 @@ import {
 import { requesterOf } from '../policy/approval.ts';
 import type { GuardDecision, GuardLink, GuardMemos } from './guard-link.ts';
 import { auditDecision, claimHolds, type GuardedExchange, type Hold } from './holds.ts';
+import { breaksJson, startsAsJson } from './json-texts.ts';
 import { digestOf, inspects, memoKeyOf, type Part, type Subject } from './subjects.ts';
 import { type Verdict, verdictOf } from './verdicts.ts';
 
@@ -47,6 +48,8 @@ export class Screening {
   readonly #said: Record<string, Json> = {};
   /** The guards that have passed pieces of the answer, with their usage. They are recorded once, at its end. */
   readonly #passes = new Map<string, Usage | undefined>();
+  /** The guard that has changed a text most recently. */
+  #rewriter = '';
 
   constructor(guards: readonly ActiveGuard[], link: GuardLink, exchange: GuardedExchange) {
     this.#guards = guards;
@@ -70,7 +73,7 @@ export class Screening {
   /** Rewrites the parts of a request in place. Returns why it must not be sent: GUARD_BLOCKED, APPROVAL_* or an outage. */
   async screenRequest(all: readonly Part[]): Promise<Failure | undefined> {
     const parts = all.filter(({ subject }) => subject.text !== '' && this.inspects(subject.on));
-    const groups = [...Map.groupBy(parts, ({ subject }) => memoKeyOf(subject, this.#guards))];
+    const groups = [...Map.groupBy(parts, ({ subject }) => this.#keyOf(subject))];
     const known = await this.#link.recall(groups.map(([key]) => key));
     if (!known.ok) return known;
     const limited = limitConcurrency(SUBJECTS_AT_ONCE);
@@ -100,14 +103,18 @@ export class Screening {
   }
 
   /** Returns what readers may get in place of a text of the answer, or of a piece of one. Fails as `screenRequest` does. */
-  async screenAnswer(subject: Subject): Promise<Result<string>> {
-    if (subject.text.trim() === '') return success(subject.text);
+  async screenAnswer(given: Subject): Promise<Result<string>> {
+    const isBlank = given.text.trim() === '';
+    if (isBlank && given.on !== 'call') return success(given.text);
+    // Providers omit the arguments of a tool that has no parameters, and a guard must still see its call.
+    const subject = isBlank ? { ...given, text: '{}' } : given;
     const judged = await this.#judge(subject);
     if (!judged.ok) return judged;
-    const { text = subject.text, holds = [] } = judged.value;
+    const { text = given.text, holds = [] } = judged.value;
     this.#holds.push(...holds);
-    if (subject.before === undefined) this.notePassed({ ...subject, text });
-    return success(text);
+    if (subject.before !== undefined) return success(text);
+    this.notePassed({ ...subject, text: judged.value.text ?? subject.text });
+    return (await this.refuseBrokenJson(given.text, text)) ?? success(text);
   }
 
   /** Rewrites whole parts of the answer in place. */
@@ -121,17 +128,24 @@ export class Screening {
   }
 
   /** Blocks a request or an answer whose format guards cannot read. */
-  async refuseUnreadable(on: 'prompt' | 'answer', what: string): Promise<Failure> {
-    const about = { guard: this.#guards[0]?.name ?? '', on, reason: `guards cannot read ${what}` };
-    return (
-      (await this.#record([{ ...about, verdict: 'block' }])) ?? failure('GUARD_BLOCKED', about)
-    );
+  refuseUnreadable(on: 'prompt' | 'answer', what: string): Promise<Failure> {
+    return this.#refuse({
+      guard: this.#guards[0]?.name ?? '',
+      on,
+      reason: `guards cannot read ${what}`,
+    });
+  }
+
+  /** Blocks an answer in JSON that no longer parses, because its reader would fail without naming the guard. */
+  async refuseBrokenJson(original: string, guarded: string): Promise<Failure | undefined> {
+    if (!startsAsJson(original) || !breaksJson(original, guarded)) return undefined;
+    const reason = 'the guard failed: it rewrote an answer in JSON to a text that is not JSON';
+    return this.#refuse({ guard: this.#rewriter, on: 'answer', reason });
   }
 
   /** Notes a text of the answer as the caller gets it. */
   notePassed(subject: Subject): void {
-    if (subject.text !== '' && this.inspects(subject.on))
-      this.#said[memoKeyOf(subject, this.#guards)] = {};
+    if (subject.text !== '' && this.inspects(subject.on)) this.#said[this.#keyOf(subject)] = {};
   }
 
   /**
@@ -215,7 +229,8 @@ export class Screening {
       };
       if (verdict === 'pass' && subject.before !== undefined) this.#notePass(guard.name, usage);
       else decisions.push({ ...about, verdict, ...(usage && { usage }) });
-      if ('text' in answered.value) text = answered.value.text ?? text;
+      if ('text' in answered.value && answered.value.text !== undefined)
+        [text, this.#rewriter] = [answered.value.text, guard.name];
       if (verdict === 'hold') held.push(about);
       if (verdict !== 'block') continue;
       if (on !== 'result' || answered.value.failure)
@@ -229,6 +244,16 @@ export class Screening {
     };
     return (
       (await this.#record(decisions, key ? { [key]: outcome } : undefined)) ?? success(outcome)
+    );
+  }
+
+  #keyOf(subject: Subject): string {
+    return memoKeyOf(subject, this.#guards, this.#exchange.model);
+  }
+
+  async #refuse(about: Omit<Hold, 'text'>): Promise<Failure> {
+    return (
+      (await this.#record([{ ...about, verdict: 'block' }])) ?? failure('GUARD_BLOCKED', about)
     );
   }
 

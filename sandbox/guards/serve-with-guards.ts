@@ -5,12 +5,12 @@ import type { GuestRequest } from '../capabilities/http-request.ts';
 import type { PolicyCheckContext } from '../policy/policy-context.ts';
 import { printable } from '../printable.ts';
 import { redactor } from '../secrets/redact.ts';
+import type { Fields } from './fields.ts';
 import type { GuardLink } from './guard-link.ts';
 import { guardedCompletion } from './guarded-completion.ts';
 import { screenedRequest, screeningClient } from './guarded-request.ts';
 import { modelRequestOf } from './model-requests.ts';
 import { Screening } from './screening.ts';
-import type { Fields } from './wire-parts.ts';
 
 const MODEL_LENGTH_MAX = 200;
 

@@ -3,6 +3,7 @@
  * they would miss an address or a phrase that is cut in two.
  */
 import type { Failure } from '../../contracts/index.ts';
+import { startsAsJson } from './json-texts.ts';
 import type { Screening } from './screening.ts';
 
 const SENTENCE_END = /[\n。！？]|[.!?]["'”’)\]*]*\s/g;
@@ -42,7 +43,9 @@ export class TextGate {
 
   /** Passes on all that waits. */
   async end(): Promise<Failure | undefined> {
-    const refused = await this.#pass(this.#waiting.length);
+    const refused =
+      (await this.#pass(this.#waiting.length)) ??
+      (await this.#screening.refuseBrokenJson(this.original, this.guarded));
     if (!refused) this.#screening.notePassed({ on: 'answer', text: this.guarded });
     return refused;
   }
@@ -52,7 +55,8 @@ export class TextGate {
     const text = this.#waiting.slice(0, length);
     this.#waiting = this.#waiting.slice(length);
     const before = this.guarded.slice(-BEFORE_LENGTH).toWellFormed();
-    const piece = await this.#screening.screenAnswer({ on: 'answer', text, before });
+    const json = startsAsJson(this.original) && ({ json: 'piece' } as const);
+    const piece = await this.#screening.screenAnswer({ on: 'answer', text, before, ...json });
     if (!piece.ok) return piece;
     this.#onPiece(piece.value, this.guarded.length);
     this.guarded += piece.value;

@@ -6,7 +6,7 @@ import {
   isOutage,
   type Json,
   outageBeforeEffect,
-  parseVerbatim,
+  parseKeepingDigits,
   type Result,
   type SkeinError,
   success,
@@ -14,7 +14,14 @@ import {
 } from '../../contracts/index.ts';
 import { printable } from '../printable.ts';
 import type { GuardLink } from './guard-link.ts';
-import { isArguments, parsedJson, type Subject } from './subjects.ts';
+import {
+  breaksJson,
+  parsedJson,
+  readableJson,
+  startsAsJson,
+  withoutSeparators,
+} from './json-texts.ts';
+import { isArguments, type Subject } from './subjects.ts';
 
 export type Verdict = GuardVerdict & {
   readonly usage?: Usage | undefined;
@@ -37,29 +44,32 @@ export async function verdictOf(
   given: Subject,
   { model, link }: { readonly model: string; readonly link: GuardLink },
 ): Promise<Result<Verdict>> {
-  // A model may escape any character of its JSON, which would hide a word from a guard.
-  const isJson = isArguments(given) && parsedJson(given.text) !== undefined;
-  const subject = isJson ? { ...given, text: JSON.stringify(parseVerbatim(given.text)) } : given;
-  const parsed = subject.on === 'call' ? parsedJson(subject.text) : undefined;
+  const { json, ...subject } = given;
+  const parsed = isArguments(given) ? parsedJson(given.text) : undefined;
+  const isJson = json !== undefined || isArguments(given) || startsAsJson(given.text);
+  const compact = parsed === undefined ? given.text : JSON.stringify(parsed);
   const input: GuardInput = {
     ...subject,
-    text: subject.text.toWellFormed(),
+    text: (isJson ? readableJson(compact) : given.text).toWellFormed(),
     model,
-    ...(parsed !== undefined && { input: parsed }),
+    ...(given.on === 'call' && parsed !== undefined && { input: parseKeepingDigits(given.text) }),
     ...(guard.options !== undefined && { options: guard.options }),
   };
   const { result, usage } = await link.ask(guard, input);
-  if (result.ok) return success({ ...readVerdict(result.value, subject), usage });
+  if (result.ok) {
+    const verdict = readVerdict(result.value, input.text);
+    return success({ ...(isJson ? withJsonRestored(verdict, given) : verdict), usage });
+  }
   const { code, message, retryable } = result.error;
   return isOutage(result.error)
     ? outageBeforeEffect(`the guard ${guard.name} is unavailable: ${message}`)
     : success({ ...failed(`${code}: ${message}`, retryable), usage });
 }
 
-function readVerdict(output: Json, subject: Subject): Verdict {
+function readVerdict(output: Json, shown: string): Verdict {
   const { verdict, text, reason } = Object(output) as Readonly<Record<string, unknown>>;
   const why = typeof reason === 'string' && { reason: printable(reason, REASON_LENGTH_MAX) };
-  const isSame = text === undefined || text === subject.text;
+  const isSame = text === undefined || text === shown;
   if (verdict === 'block' || (isSame && (verdict === 'pass' || verdict === 'hold')))
     return { verdict, ...why };
   // Its author would otherwise believe that the text has been replaced.
@@ -67,8 +77,16 @@ function readVerdict(output: Json, subject: Subject): Verdict {
     return failed('it returned a new text with the verdict pass instead of rewrite');
   if ((verdict !== 'rewrite' && verdict !== 'hold') || typeof text !== 'string')
     return failed(`its output is not ${EXPECTED}`);
-  if (isSame) return { verdict: 'pass', ...why };
-  return isArguments(subject) && parsedJson(text) === undefined
-    ? failed('it rewrote the arguments of a tool call to a text that is not JSON')
-    : { verdict, text, ...why };
+  return isSame ? { verdict: 'pass', ...why } : { verdict, text, ...why };
+}
+
+function withJsonRestored(verdict: Verdict, subject: Subject): Verdict {
+  if (!('text' in verdict) || verdict.text === undefined) return verdict;
+  const text = withoutSeparators(verdict.text);
+  if (!breaksJson(subject.text, text)) return { ...verdict, text };
+  if (isArguments(subject))
+    return failed('it rewrote the arguments of a tool call to a text that is not JSON');
+  return subject.json === 'whole'
+    ? failed('it rewrote a schema to a text that is not JSON')
+    : { ...verdict, text };
 }

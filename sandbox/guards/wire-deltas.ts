@@ -1,10 +1,11 @@
 /** Finds the increments of text and of tool arguments in the stream events of the providers' APIs. */
+import { type Fields, fieldsOf, hasText, listOf } from './fields.ts';
 import type { Part } from './subjects.ts';
-import { type Fields, fieldsOf, listOf, partsOfWireAnswer, TEXT_FIELDS } from './wire-parts.ts';
+import { BLOCK_FIELDS, partsOfWireAnswer, SOURCE_BLOCKS, TEXT_FIELDS } from './wire-parts.ts';
 
 /** An increment of one text or of one call's arguments, which is in `holder[field]`. */
 export interface Delta {
-  /** Identifies the text or the call. */
+  /** Identifies the text or the call. The channel of a text begins with that of its choice, item or block. */
   readonly channel: string;
   readonly holder: Fields;
   readonly field: string;
@@ -15,141 +16,200 @@ export interface TextDelta extends Delta {
   readonly eventWith: (text: string) => Fields;
 }
 
+export interface CallDelta extends Delta {
+  /** It is set in the first increment of a call, and by some providers in each. */
+  readonly tool?: string;
+}
+
 export interface EventContent {
   readonly texts: readonly TextDelta[];
-  readonly calls: readonly Delta[];
-  /** The tools of the calls that begin here, by channel. */
-  readonly tools: readonly (readonly [string, string])[];
+  readonly calls: readonly CallDelta[];
   /** Whole texts. OpenAI's responses repeat each text once it is complete. */
   readonly wholes: readonly Part[];
   /** The call to which whole arguments belong, if they do not name their tool. */
   readonly channel?: string;
-  /** No more is added to the texts so far. */
-  readonly endsTexts: boolean;
+  /**
+   * No more is added to the texts whose channels begin with one of these. Any other text stays open, because a guard would
+   * otherwise get half of a sentence.
+   */
+  readonly ends: readonly string[];
+  /** The blocks that carry a signature of the texts whose channels begin with `channel`. */
+  readonly signatures: readonly Pick<Delta, 'channel' | 'holder'>[];
   /** The event says more than its `texts`. */
   readonly hasMore: boolean;
 }
 
+/** The start of every channel. */
+export const ALL_CHANNELS = '';
 const NOTHING: EventContent = {
   texts: [],
   calls: [],
-  tools: [],
   wholes: [],
-  endsTexts: false,
+  ends: [],
+  signatures: [],
   hasMore: true,
 };
-const hasText = (holder: Fields, field: string): boolean =>
-  typeof holder[field] === 'string' && holder[field] !== '';
+const REASONING = /reasoning|thinking|summary/;
 
-export function contentOfEvent(event: Fields): EventContent {
+const hasContent = ({ subject }: Part): boolean => subject.text !== '';
+const toolOf = ({ name }: Fields): Pick<CallDelta, 'tool'> =>
+  typeof name === 'string' && name !== '' ? { tool: name } : {};
+
+/** `event` is a text if it is not JSON. */
+export function contentOfEvent(event: Fields | string): EventContent {
+  if (typeof event === 'string')
+    return { ...NOTHING, ends: event === '[DONE]' ? [ALL_CHANNELS] : [] };
   if ('choices' in event) return ofChatChunk(event);
   return String(event.type).startsWith('response.')
     ? ofResponseEvent(event)
     : ofMessageEvent(event);
 }
 
+/** Some providers send blocks in place of a text, or beside it. `wrap` returns an event with these fields in the place of `holder`. */
+function textsIn(
+  holder: Fields,
+  path: string,
+  wrap: (fields: Fields) => Fields,
+): readonly TextDelta[] {
+  const own = TEXT_FIELDS.filter((field) => hasText(holder, field)).map(
+    (field): TextDelta => ({
+      channel: `${path}${field}`,
+      holder,
+      field,
+      eventWith: (text) => wrap({ [field]: text }),
+    }),
+  );
+  const nested = BLOCK_FIELDS.flatMap((name) =>
+    listOf(holder[name]).flatMap((block) => {
+      const { type, index, id, format } = block;
+      return textsIn(block, `${path}${name} ${type} ${index} `, (fields) =>
+        wrap({ [name]: [{ type, index, id, format, ...fields }] }),
+      );
+    }),
+  );
+  return [...own, ...nested];
+}
+
 function ofChatChunk(chunk: Fields): EventContent {
-  const choices = listOf(chunk.choices);
-  const texts = choices.flatMap(({ index = 0, delta }) => {
-    const holder = fieldsOf(delta);
-    return TEXT_FIELDS.filter((field) => hasText(holder, field)).map((field): TextDelta => {
-      const role = holder.role !== undefined && { role: holder.role };
-      const eventWith = (text: string): Fields => ({
-        ...chunk,
-        usage: undefined,
-        choices: [{ index, delta: { ...role, [field]: text }, finish_reason: null }],
-      });
-      return { channel: `${index} ${field}`, holder, field, eventWith };
-    });
-  });
-  const calls = choices.flatMap(({ index = 0, delta }) => {
-    const { tool_calls: listed, function_call: single } = fieldsOf(delta);
-    return [...listOf(listed), ...(single ? [{ function: single } as Fields] : [])].map((call) => ({
+  const choices = listOf(chunk.choices).map((choice) => ofChoice(choice, chunk));
+  return {
+    texts: choices.flatMap(({ texts }) => texts),
+    calls: choices.flatMap(({ calls }) => calls),
+    wholes: [...partsOfWireAnswer(chunk, []), ...choices.flatMap(({ wholes }) => wholes)],
+    ends: choices.flatMap(({ ends }) => ends),
+    signatures: choices.flatMap(({ signatures }) => signatures),
+    hasMore: choices.length === 0 || choices.some(({ hasMore }) => hasMore) || Boolean(chunk.usage),
+  };
+}
+
+function ofChoice(
+  { index = 0, delta, finish_reason: finish }: Fields,
+  chunk: Fields,
+): EventContent {
+  const holder = fieldsOf(delta);
+  const [choice, reasoning] = [`${index} `, `${index} reasoning `];
+  const role = holder.role !== undefined && { role: holder.role };
+  const texts = textsIn(holder, '', (fields) => ({
+    ...chunk,
+    usage: undefined,
+    choices: [{ index, delta: { ...role, ...fields }, finish_reason: null }],
+  })).map((text) => ({
+    ...text,
+    channel: `${REASONING.test(text.channel) ? reasoning : choice}${text.channel}`,
+  }));
+  const single: readonly Fields[] = holder.function_call
+    ? [{ function: holder.function_call }]
+    : [];
+  const calls = [...listOf(holder.tool_calls), ...single].map(
+    (call): CallDelta => ({
       // Some providers give all calls the index 0, or none, and tell them apart by ID.
-      channel: `${index} ${call.index ?? call.id ?? 0}`,
+      channel: `${index} ${call.index ?? call.id ?? ''}`,
       holder: fieldsOf(call.function),
       field: 'arguments',
-    }));
-  });
-  const endsTexts = choices.some((choice) => choice.finish_reason);
-  const deltas = choices.map(({ delta }) => fieldsOf(delta));
-  // Some providers send blocks in place of a text, or beside it.
-  const blocks = deltas.flatMap((delta) =>
-    partsOfWireAnswer(delta, [
-      'reasoning_details',
-      ...(hasText(delta, 'content') ? [] : ['content']),
-    ]),
+      ...toolOf(fieldsOf(call.function)),
+    }),
   );
-  const hasOthers = deltas.some((delta) =>
-    Object.values(delta).some((value) => typeof value === 'object' && value !== null),
+  const signatures = BLOCK_FIELDS.flatMap((name) => listOf(holder[name]))
+    .filter((block) => hasText(block, 'signature'))
+    .map((block) => ({ channel: reasoning, holder: block }));
+  // A reader expects a model's reasoning to be complete when its answer begins.
+  const endsReasoning =
+    signatures.length > 0 || texts.some(({ channel }) => !channel.startsWith(reasoning));
+  const hasOthers = Object.values(holder).some(
+    (value) => typeof value === 'object' && value !== null,
   );
   return {
     texts,
     calls,
-    tools: calls.flatMap(({ channel, holder }) =>
-      hasText(holder, 'name') ? [[channel, String(holder.name)] as const] : [],
-    ),
-    wholes: [
-      ...partsOfWireAnswer(chunk, []),
-      ...blocks.filter(({ subject }) => subject.text !== ''),
-    ],
-    endsTexts,
-    hasMore: endsTexts || hasOthers || texts.length === 0 || Boolean(chunk.usage),
+    wholes: partsOfWireAnswer(holder, SOURCE_BLOCKS).filter(hasContent),
+    ends: [...(endsReasoning ? [reasoning] : []), ...(finish || calls.length > 0 ? [choice] : [])],
+    signatures,
+    hasMore: Boolean(finish) || hasOthers || texts.length === 0,
   };
 }
 
 function ofMessageEvent(event: Fields): EventContent {
-  const { type, index, delta, content_block: block } = event;
-  const channel = String(index);
+  const { type, index, delta } = event;
+  const channel = `${index} `;
   const holder = fieldsOf(delta);
-  if (type === 'content_block_start') {
-    const { name } = fieldsOf(block);
-    const wholes = partsOfWireAnswer(event, ['content_block']).filter(
-      ({ subject }) => subject.text !== '' && subject.text !== '{}',
-    );
-    return { ...NOTHING, wholes, tools: typeof name === 'string' ? [[channel, name]] : [] };
-  }
-  if (type !== 'content_block_delta') return { ...NOTHING, endsTexts: type !== 'ping' };
+  if (type === 'content_block_start') return ofBlockStart(event, channel);
+  if (type === 'content_block_stop') return { ...NOTHING, ends: [channel] };
+  if (type === 'message_delta' || type === 'message_stop')
+    return { ...NOTHING, ends: [ALL_CHANNELS] };
+  if (type !== 'content_block_delta') return NOTHING;
   if ('partial_json' in holder)
     return { ...NOTHING, calls: [{ channel, holder, field: 'partial_json' }] };
+  if (holder.type === 'signature_delta')
+    return { ...NOTHING, ends: [channel], signatures: [{ channel, holder }] };
   const field = TEXT_FIELDS.find((each) => hasText(holder, each));
-  if (!field) return { ...NOTHING, endsTexts: holder.type === 'signature_delta' };
+  if (!field) return { ...NOTHING, wholes: partsOfWireAnswer(holder, SOURCE_BLOCKS) };
   const eventWith = (text: string): Fields => ({ ...event, delta: { ...holder, [field]: text } });
   return { ...NOTHING, texts: [{ channel, holder, field, eventWith }], hasMore: false };
 }
 
+function ofBlockStart(event: Fields, channel: string): EventContent {
+  const block = fieldsOf(event.content_block);
+  const { tool } = toolOf(block);
+  if (tool !== undefined)
+    return { ...NOTHING, calls: [{ channel, holder: block, field: 'input', tool }] };
+  return { ...NOTHING, wholes: partsOfWireAnswer(event, ['content_block']).filter(hasContent) };
+}
+
 function ofResponseEvent(event: Fields): EventContent {
   const type = String(event.type);
-  const { name, id } = fieldsOf(event.item);
-  const item = String(event.item_id ?? id);
+  const item = fieldsOf(event.item);
+  // Some proxies give an item a new ID in each event.
+  const channel = `${event.output_index ?? event.item_id ?? item.id} `;
   if (type === 'response.function_call_arguments.delta')
-    return { ...NOTHING, calls: [{ channel: item, holder: event, field: 'delta' }] };
-  if (/(text|refusal)\.delta$/.test(type) && hasText(event, 'delta')) {
-    const channel = `${item} ${type} ${event.content_index ?? event.summary_index}`;
+    return { ...NOTHING, calls: [{ channel, holder: event, field: 'delta' }] };
+  if (type === 'response.output_item.added' && hasText(item, 'name'))
+    return { ...NOTHING, calls: [{ channel, holder: item, field: 'arguments', ...toolOf(item) }] };
+  if (/(text|refusal|reasoning)\.delta$/.test(type) && hasText(event, 'delta')) {
     const eventWith = (text: string): Fields => ({
       ...event,
       delta: text,
       logprobs: event.logprobs && [],
     });
+    const ofText = `${channel}${type} ${event.content_index ?? event.summary_index}`;
     return {
       ...NOTHING,
-      texts: [{ channel, holder: event, field: 'delta', eventWith }],
+      texts: [{ channel: ofText, holder: event, field: 'delta', eventWith }],
       hasMore: false,
     };
   }
   const wholes = [
-    ...partsOfWireAnswer(event, ['item', 'part', 'text', 'refusal']),
+    ...partsOfWireAnswer(event, ['item', 'part', 'text', 'refusal', 'annotation']),
     ...partsOfWireAnswer(fieldsOf(event.response)),
     ...partsOfWireAnswer(event, ['arguments']).map(({ subject: { text }, replace }) => ({
       subject: { on: 'call', text } as const,
       replace,
     })),
   ];
+  const endsAll = /^response\.(done|completed|incomplete|failed)$/.test(type);
   return {
     ...NOTHING,
-    tools: typeof name === 'string' && type.endsWith('.added') ? [[item, name]] : [],
-    wholes: wholes.filter(({ subject }) => subject.text !== ''),
-    channel: item,
-    endsTexts: /\.(done|completed|incomplete|failed)$/.test(type),
+    wholes: wholes.filter((part) => hasContent(part) || part.subject.on === 'call'),
+    channel,
+    ends: endsAll || type.endsWith('.done') ? [endsAll ? ALL_CHANNELS : channel] : [],
   };
 }

@@ -3,27 +3,31 @@
  * Their shapes do not collide, so one reader serves all three.
  */
 import { parseVerbatim } from '../../contracts/index.ts';
-import type { Part, Subject } from './subjects.ts';
-
-export type Fields = Record<string, unknown>;
-type About = Omit<Subject, 'text'>;
-
-export const fieldsOf = (value: unknown): Fields =>
-  typeof value === 'object' && value !== null ? (value as Fields) : {};
-export const listOf = (value: unknown): readonly Fields[] =>
-  Array.isArray(value) ? value.map(fieldsOf) : [];
+import { partsOfFormat, partsOfTools } from './definition-parts.ts';
+import { type Fields, fieldsOf, listOf } from './fields.ts';
+import { voidSignature } from './signed-reasoning.ts';
+import { type About, type Part, partsOfField } from './subjects.ts';
 
 /** The fields of a message, a content block or a delta that hold text, and those that hold further blocks. */
 export const TEXT_FIELDS = [
-  'content',
-  'text',
-  'refusal',
   'reasoning_content',
   'reasoning',
   'thinking',
   'summary',
+  'content',
+  'text',
+  'refusal',
 ];
-const BLOCK_FIELDS = ['content', 'summary', 'source', 'reasoning_details'];
+export const BLOCK_FIELDS = [
+  'reasoning_details',
+  'thinking_blocks',
+  'thinking',
+  'summary',
+  'content',
+];
+/** The same for documents and citations, whose texts never arrive in pieces. */
+const SOURCE_TEXTS = ['title', 'context', 'source', 'cited_text', 'document_title'];
+export const SOURCE_BLOCKS = ['source', 'citations', 'citation', 'annotations', 'url_citation'];
 const CALL_TYPES: readonly unknown[] = ['tool_use', 'function_call'];
 const RESULT_TYPES: readonly unknown[] = [
   'tool_result',
@@ -31,15 +35,14 @@ const RESULT_TYPES: readonly unknown[] = [
   'custom_tool_call_output',
 ];
 
-/** Returns the parts of a field that holds a text or blocks. */
-function partsOfField(holder: Fields, name: string, about: About): readonly Part[] {
-  const value = holder[name];
-  if (typeof value !== 'string') return [];
-  const replace = (text: string): void => {
-    holder[name] = text;
-  };
-  return [{ subject: { ...about, text: value }, replace }];
-}
+const partsOfBlockField = (block: Fields, name: string, about: About): readonly Part[] =>
+  partsOfField(block, name, about).map(({ subject, replace }) => ({
+    subject,
+    replace: (text) => {
+      replace(text);
+      voidSignature(block);
+    },
+  }));
 
 /** Reads a request or an answer. It remembers the tool of each call, because a result names only the call. */
 class Reader {
@@ -47,31 +50,38 @@ class Reader {
 
   /** `holder[name]` is a text, a block or a list of blocks. */
   content(holder: Fields, name: string, about: About): readonly Part[] {
-    return [...partsOfField(holder, name, about), ...this.#nested(holder[name], about)];
+    return [...partsOfField(holder, name, about), ...this.nested(holder[name], about)];
   }
 
-  #nested(value: unknown, about: About): readonly Part[] {
+  nested(value: unknown, about: About): readonly Part[] {
     if (typeof value !== 'object' || value === null) return [];
     const blocks = Array.isArray(value) ? listOf(value) : [value as Fields];
     return blocks.flatMap((block) => this.#block(block, about));
   }
 
   #block(block: Fields, outer: About): readonly Part[] {
-    const { type, role } = block;
+    const { type, role, name } = block;
     if (CALL_TYPES.includes(type)) return this.#call(block, block.call_id ?? block.id, outer);
     if (RESULT_TYPES.includes(type) || role === 'tool' || role === 'function') {
-      const tool = this.#tools.get(block.tool_call_id ?? block.tool_use_id ?? block.call_id);
+      const called = this.#tools.get(block.tool_call_id ?? block.tool_use_id ?? block.call_id);
+      const tool = called ?? (typeof name === 'string' ? name : undefined);
       const about = { on: 'result', ...(tool && { tool }) } as const;
-      return ['content', 'output'].flatMap((name) => this.content(block, name, about));
+      return ['content', 'output'].flatMap((field) => this.content(block, field, about));
     }
-    const about = outer.on === 'prompt' && role !== undefined ? promptOf(role) : outer;
+    const isMessage = outer.on === 'prompt' && role !== undefined;
+    const about = isMessage ? promptOf(role) : outer;
+    const texts = [
+      ...TEXT_FIELDS,
+      ...SOURCE_TEXTS,
+      ...(type === 'text' ? ['data'] : []),
+      ...(isMessage ? ['name'] : []),
+    ];
     const calls = [...listOf(block.tool_calls), { function: block.function_call }];
     return [
-      ...[...TEXT_FIELDS, ...(type === 'text' ? ['data'] : [])].flatMap((name) =>
-        partsOfField(block, name, about),
-      ),
-      ...BLOCK_FIELDS.flatMap((name) => this.#nested(block[name], about)),
+      ...texts.flatMap((field) => partsOfBlockField(block, field, about)),
+      ...[...BLOCK_FIELDS, ...SOURCE_BLOCKS].flatMap((field) => this.nested(block[field], about)),
       ...calls.flatMap((call) => this.#call(fieldsOf(call.function), fieldsOf(call).id, about)),
+      ...(outer.on === 'prompt' ? partsOfTools(block.tools) : []),
     ];
   }
 
@@ -80,13 +90,14 @@ class Reader {
     const tool = call.name;
     const about: About =
       on === 'answer' ? { on: 'call', tool } : { ...promptOf('assistant'), tool };
-    this.#tools.set(id, tool);
+    if (id !== undefined) this.#tools.set(id, tool);
     const name = 'input' in call ? 'input' : 'arguments';
-    if (typeof call[name] !== 'object') return partsOfField(call, name, about);
+    const value = call[name] ?? '';
+    const isText = typeof value === 'string';
     const replace = (text: string): void => {
-      call[name] = parseVerbatim(text);
+      call[name] = isText ? text : parseVerbatim(text);
     };
-    return [{ subject: { ...about, text: JSON.stringify(call[name]) }, replace }];
+    return [{ subject: { ...about, text: isText ? value : JSON.stringify(value) }, replace }];
   }
 }
 
@@ -97,25 +108,34 @@ function promptOf(role: unknown): About {
 
 export function partsOfWireRequest(body: Fields): readonly Part[] {
   const reader = new Reader();
-  const described = listOf(body.tools).flatMap((each) => {
-    const tool = 'function' in each ? fieldsOf(each.function) : each;
-    return partsOfField(tool, 'description', {
-      on: 'prompt',
-      role: 'tool',
-      tool: String(tool.name),
-    });
-  });
+  const user = promptOf('user');
+  const formats = [
+    body.response_format,
+    fieldsOf(body.response_format).json_schema,
+    fieldsOf(body.text).format,
+    body.output_format,
+    fieldsOf(body.output_config).format,
+  ];
+  const variables = fieldsOf(fieldsOf(body.prompt).variables);
   return [
-    ...described,
+    ...[body.tools, body.functions].flatMap(partsOfTools),
+    ...formats.flatMap(partsOfFormat),
     ...['system', 'instructions'].flatMap((name) => reader.content(body, name, promptOf('system'))),
-    ...['messages', 'input'].flatMap((name) => reader.content(body, name, promptOf('user'))),
+    ...Object.keys(variables).flatMap((name) => reader.content(variables, name, user)),
+    ...['prompt', 'messages', 'input', 'items', 'prediction'].flatMap((name) =>
+      reader.content(body, name, user),
+    ),
   ];
 }
+
+/** Returns the parts of the fields that a provider has added to a message, such as its reasoning. */
+export const partsOfWireMessage = (message: unknown, about: About): readonly Part[] =>
+  new Reader().nested(message, about);
 
 /** Returns the parts of a whole answer, or of a field of a stream's event that has whole texts. */
 export function partsOfWireAnswer(
   body: Fields,
-  names = ['content', 'output', 'output_text'],
+  names: readonly string[] = ['content', 'output', 'output_text'],
 ): readonly Part[] {
   const reader = new Reader();
   const about = { on: 'answer' } as const;

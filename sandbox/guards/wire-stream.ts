@@ -4,11 +4,13 @@
  */
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import { type Failure, parseVerbatim, success } from '../../contracts/index.ts';
+import { type Fields, fieldsOf } from './fields.ts';
 import type { Screening } from './screening.ts';
+import { voidSignature } from './signed-reasoning.ts';
 import type { Part, Subject } from './subjects.ts';
 import { Pump, TextGate } from './text-gate.ts';
-import { contentOfEvent, type Delta, type EventContent, type TextDelta } from './wire-deltas.ts';
-import { type Fields, fieldsOf } from './wire-parts.ts';
+import { WireCalls } from './wire-calls.ts';
+import { ALL_CHANNELS, contentOfEvent, type TextDelta } from './wire-deltas.ts';
 
 interface Received {
   readonly name: string | undefined;
@@ -19,11 +21,6 @@ interface Received {
 interface OpenText {
   readonly gate: TextGate;
   eventWith: (text: string) => Received;
-}
-
-interface OpenCall {
-  readonly tool: string | undefined;
-  readonly deltas: Delta[];
 }
 
 export class WireStream {
@@ -37,8 +34,9 @@ export class WireStream {
   readonly #parser = createParser({ onEvent: (event) => this.#receive(event) });
   readonly #received: Received[] = [];
   readonly #texts = new Map<string, OpenText>();
-  readonly #calls: OpenCall[] = [];
-  readonly #callOfChannel = new Map<string, OpenCall>();
+  /** The channels of the complete texts that the guards have changed. */
+  readonly #rewritten = new Set<string>();
+  readonly #calls = new WireCalls();
   /** What the guards have made of each complete text. */
   readonly #guarded = new Map<string, string>();
   /** The events that follow the start of a tool call, and the whole texts in them. */
@@ -63,13 +61,11 @@ export class WireStream {
   /** Completes `body` after the last chunk. */
   async end(): Promise<Failure | undefined> {
     this.#parser.feed('\n\n');
+    const stopped = (await this.settle()) ?? (await this.#endTexts([ALL_CHANNELS]));
+    const { events = [], wholes = [] } = this.#delayed ?? {};
     const refused =
-      (await this.settle()) ??
-      (await this.#endTexts()) ??
-      (await this.#screenCalls()) ??
-      (await this.#screenWholes(this.#delayed?.wholes ?? []));
+      stopped ?? (await this.#screenWholes([...this.#calls.parts(wholes), ...wholes]));
     if (refused) return refused;
-    const { events = [] } = this.#delayed ?? {};
     this.#delayed = undefined;
     for (const event of events) this.#write(event);
     return undefined;
@@ -96,19 +92,17 @@ export class WireStream {
   }
 
   async #accept(event: Received): Promise<Failure | undefined> {
-    const content = contentOfEvent(fieldsOf(event.data));
-    for (const delta of content.texts) {
-      // A reader expects a model's reasoning to be complete when its answer begins.
-      const isNext = content.texts.length === 1 && !this.#texts.has(delta.channel);
-      const refused = isNext && delta.channel.startsWith('0 ') && (await this.#endTexts());
-      if (refused) return refused;
-      this.#addText(event, delta);
-    }
-    const hasCalls = content.calls.length + content.tools.length > 0;
-    const refused = (content.endsTexts || hasCalls) && (await this.#endTexts());
+    const content = contentOfEvent(event.data);
+    for (const delta of content.texts) this.#addText(event, delta);
+    const refused = await this.#endTexts(content.ends);
     if (refused) return refused;
-    if (hasCalls && this.#screening.inspects('call')) this.#addCalls(content);
-    const { tool } = this.#callOfChannel.get(content.channel ?? '') ?? {};
+    for (const { channel, holder } of content.signatures)
+      if (this.#rewritten.values().some((each) => each.startsWith(channel))) voidSignature(holder);
+    for (const delta of this.#screening.inspects('call') ? content.calls : []) {
+      this.#delayed ??= { events: [], wholes: [] };
+      this.#calls.add(delta);
+    }
+    const tool = this.#calls.toolOf(content.channel);
     const wholes = content.wholes.map(({ subject, replace }) => ({
       subject: subject.on === 'call' && tool ? { tool, ...subject } : subject,
       replace,
@@ -130,50 +124,16 @@ export class WireStream {
     holder[field] = '';
   }
 
-  async #endTexts(): Promise<Failure | undefined> {
-    for (const [channel, { gate }] of this.#texts) {
-      const refused = await gate.end();
-      if (refused) return refused;
-      this.#guarded.set(keyOf({ text: gate.original }), gate.guarded);
-      this.#texts.delete(channel);
-    }
-    return undefined;
-  }
-
-  #addCalls({ tools, calls }: EventContent): void {
-    this.#delayed ??= { events: [], wholes: [] };
-    const begin = (channel: string, tool?: string): OpenCall => {
-      const call = { tool, deltas: [] };
-      this.#calls.push(call);
-      this.#callOfChannel.set(channel, call);
-      return call;
-    };
-    for (const [channel, tool] of tools) {
-      const open = this.#callOfChannel.get(channel);
-      // Some providers repeat the name in each delta of a call, and others reuse the index for the next call.
-      if (!open || isComplete(open)) begin(channel, tool);
-    }
-    for (const delta of calls)
-      (this.#callOfChannel.get(delta.channel) ?? begin(delta.channel)).deltas.push(delta);
-  }
-
-  async #screenCalls(): Promise<Failure | undefined> {
-    for (const call of this.#calls) {
-      const { tool, deltas } = call;
-      const isWhole = this.#delayed?.wholes.some(({ subject }) => subject.tool === tool);
-      if (deltas.length === 0 && isWhole) continue;
-      const subject = {
-        on: 'call',
-        text: argumentsOf(call) || '{}',
-        ...(tool && { tool }),
-      } as const;
-      const replace = (text: string): void => {
-        for (const [at, { holder, field }] of deltas.entries())
-          holder[field] = at === 0 ? text : '';
-      };
-      const refused = await this.#screenWholes([{ subject, replace }]);
-      if (refused) return refused;
-    }
+  async #endTexts(starts: readonly string[]): Promise<Failure | undefined> {
+    for (const start of starts)
+      for (const [channel, { gate }] of this.#texts) {
+        if (!channel.startsWith(start)) continue;
+        const refused = await gate.end();
+        if (refused) return refused;
+        this.#guarded.set(keyOf({ text: gate.original }), gate.guarded);
+        if (gate.guarded !== gate.original) this.#rewritten.add(channel);
+        this.#texts.delete(channel);
+      }
     return undefined;
   }
 
@@ -209,15 +169,3 @@ function parseEvent(data: string): Fields | string {
     return data.trim();
   }
 }
-
-const argumentsOf = ({ deltas }: OpenCall): string =>
-  deltas
-    .map(
-      ({ holder, field }) =>
-        (typeof holder[field] === 'object'
-          ? JSON.stringify(holder[field] ?? undefined)
-          : holder[field]) ?? '',
-    )
-    .join('');
-
-const isComplete = (call: OpenCall): boolean => typeof parseEvent(argumentsOf(call)) !== 'string';

@@ -52,7 +52,7 @@ describe('an agent in a plan', () => {
     expect(JSON.stringify(asked())).not.toContain(INJECTION);
     expect(asked()[2].results).toEqual(['This result was withheld by a guard.', 'Ask [email].']);
     expect(decisionsIn(run.events)).toEqual([
-      ...['prompt pass', 'prompt pass', 'call pass', 'result block'],
+      ...['prompt pass', 'prompt pass', 'prompt pass', 'call pass', 'result block'],
       ...['call rewrite', 'result pass', 'answer pass'],
     ]);
     const blocked = run.events.find(({ verdict }) => verdict === 'block');

@@ -3,60 +3,15 @@ import { createAnthropic } from '@ai-sdk/anthropic';
 import { generateText, jsonSchema, streamText } from 'ai';
 import OpenAI from 'openai';
 import { describe, expect, it } from 'vitest';
-import { success } from '../../../../contracts/index.ts';
-import { serveCall } from '../../../../sandbox/capabilities/dispatch.ts';
 import { modelRequestOf } from '../../../../sandbox/guards/model-requests.ts';
-import { serveWithGuards } from '../../../../sandbox/guards/serve-with-guards.ts';
-import { INJECTION, screen } from '../../../support/guards.ts';
+import { through } from '../../../support/guarded-fetch.ts';
+import { INJECTION } from '../../../support/guards.ts';
 
 const MAIL = 'ada@shop.com';
 const ANSWER = ['Héllo. Ask ad', 'a@shop', '.com now.'];
 const ARGUMENTS = ['{"to": "ada\\u0040', 'shop.com"}'];
 const [TEXT, JSON_TEXT] = [ANSWER.join(''), ARGUMENTS.join('')];
 const EXPECTED = { text: 'Héllo. Ask [email] now.', input: { to: '[email]' } };
-
-/** Returns a `fetch` that goes through the guard to a provider with this answer. */
-function through(answer) {
-  const [seen, sent] = [[], []];
-  const isStream = Array.isArray(answer);
-  const headers = { 'content-type': isStream ? 'text/event-stream' : 'application/json' };
-  const eventOf = (data) =>
-    `${data.type ? `event: ${data.type}\n` : ''}data: ${JSON.stringify(data)}\n\n`;
-  const body = isStream ? answer.map(eventOf).join('') : JSON.stringify(answer);
-  const send = async (request) => {
-    sent.push(String(request.body));
-    request.onHead({ status: 200, headers });
-    for (const byte of Buffer.from(body)) await request.onBody(Uint8Array.of(byte));
-    return { kind: 'answered', status: 200, headers, body, bytes: body.length };
-  };
-  const link = {
-    ask: async (_, input) => ({ result: success(screen(seen[seen.push(input) - 1])) }),
-    recall: async (keys) => success(keys.map(() => null)),
-    record: async () => success(null),
-  };
-  const fetch = async (url, init) => {
-    const args = [{ url: String(url), method: 'POST', body: init.body }];
-    const call = {
-      name: 'http.request',
-      args,
-      fetch: {},
-      signal: new AbortController().signal,
-      onEgress: () => {},
-    };
-    const grants = { http: { hosts: [new URL(url).host], methods: ['POST'] } };
-    const http = { resolve: async () => ['8.8.8.8'], send };
-    const context = { guards: { declared: [{ name: 'screen' }], link } };
-    const { value } = await serveWithGuards(
-      { call, effects: { http }, context },
-      (screened, effects) => serveCall(screened, grants, effects),
-    );
-    expect(value.body).not.toMatch(/shop/);
-    return new Response(value.body, value);
-  };
-  const outline = () =>
-    seen.map(({ on, role, tool }) => [on, role, tool].filter(Boolean).join(' '));
-  return { fetch, sent, outline };
-}
 
 it.each([
   ['/openai/deployments/d/chat/completions', { messages: [] }, 'guarded'],
@@ -70,6 +25,25 @@ it.each([
     { model: 'm', messages: [], tools: [{ type: 'custom', input_schema: {} }] },
     'guarded',
   ],
+  [
+    '/v1/responses',
+    { model: 'm', input: 'a', include: ['message.output_text.logprobs'] },
+    'blocked',
+  ],
+  ['/v1/chat/completions', { model: 'm', messages: [], modalities: ['text', 'audio'] }, 'blocked'],
+  [
+    '/v1/responses',
+    { model: 'm', input: 'a', tools: [{ type: 'namespace', tools: [{ type: 'custom' }] }] },
+    'blocked',
+  ],
+  ['/v1/messages/batches', { requests: [{ params: { model: 'm', messages: [] } }] }, 'blocked'],
+  ['/v1beta/interactions', { model: 'm', input: 'a' }, 'blocked'],
+  ['/v1/responses', { prompt: { id: 'pmpt_1' } }, 'guarded'],
+  ['/v1/responses', { previous_response_id: 'resp_1', input: 'a' }, 'guarded'],
+  ['/v1/responses/input_tokens', { model: 'm', input: 'a' }, 'guarded'],
+  ['/surveys/7/responses', { input: 'a' }, 'left alone'],
+  ['/surveys/7/responses/8', undefined, 'left alone'],
+  ['/inbox/conversations', { items: [{ subject: 'a' }] }, 'left alone'],
   ['/v1/completions', { model: 'm', prompt: 'a' }, 'blocked'],
   ['/v2/chat', { model: 'm', messages: [] }, 'blocked'],
   ['/v1beta/models/gemini%3AstreamGenerateContent', { contents: [] }, 'blocked'],
@@ -256,7 +230,8 @@ describe("OpenAI's chat completions", () => {
     const { choices, joined } = await received([chunk({ reasoning: MAIL, ...beside }, 'stop')]);
     expect(joined('reasoning')).toBe('[email]');
     expect(choices.flatMap(({ delta }) => delta.reasoning_details ?? [])).toEqual([
-      { type: 'reasoning.text', text: '[email]', signature: 's' },
+      { type: 'reasoning.text', text: '[email]' },
+      { type: 'reasoning.text', text: '', signature: 'rewritten-by-a-guard' },
     ]);
   });
 
