@@ -23,7 +23,8 @@ function callPart(call: ToolCall, about: About): Part {
 const partsOfCalls = (calls: readonly ToolCall[], said: About, called: About): readonly Part[] =>
   calls.flatMap((call) => [
     ...partsOfWireMessage(call.providerData?.message, said),
-    callPart(call, called),
+    // A call whose arguments were not JSON has no input, and a rewrite must not make it valid.
+    ...((call.providerData?.arguments ?? call.input) === undefined ? [] : [callPart(call, called)]),
   ]);
 
 export function partsOfRequest({ messages, tools, responseFormat }: Completion): readonly Part[] {

@@ -150,20 +150,24 @@ export class HostCalls {
     this.#open.set(seq, `${name} ${begun.detail}`.trim());
     notifyListener(this.#request, ({ onHostCallBegun }) => onHostCallBegun?.(begun));
     const traced = tracingOfCall(this.#request.traceHeaders?.(seq));
+    // Guards may take long or refuse the request, and a crash until it is sent must not leave its effect in doubt.
+    const isDeferred = name === 'http.request' && this.gate.guards !== undefined && !recorded;
     const served = await (name === WAIT
       ? this.#sleep(args)
       : name === STORAGE_READ && readStorage
         ? readStorage(args[0] ?? null)
-        : this.#allowed(recorded).then((allowed) => {
-            const terms = allowed.ok ? this.#fetchTermsOf(made) : allowed;
-            if (!terms.ok) return terms;
-            return guardedCall(
-              { ...call, ...traced, fetch: terms.value },
-              grants,
-              effects,
-              this.gate,
-            );
-          }));
+        : (isDeferred ? Promise.resolve(success(null)) : this.#allowed(recorded)).then(
+            (allowed) => {
+              const terms = allowed.ok ? this.#fetchTermsOf(made) : allowed;
+              if (!terms.ok) return terms;
+              return guardedCall(
+                { ...call, ...traced, fetch: terms.value },
+                grants,
+                isDeferred ? this.#askingBeforeSend(effects) : effects,
+                this.gate,
+              );
+            },
+          ));
     this.#open.delete(seq);
     const judged = judgeDoubt(call, served, skill);
     const explained = explainDenial(judged, this.#request.skill.manifest, this.#request.withheld);
@@ -203,6 +207,17 @@ export class HostCalls {
     // The first request may have been made before the run resumed.
     const key = this.#fetches.get(seq)?.key ?? (request.task && `${request.task}/${seq}`);
     return refusal ?? success({ key: keepsKey && key });
+  }
+
+  /** Returns effects whose HTTP client sends a request only once the run has allowed the call. */
+  #askingBeforeSend(effects: RunRequest['effects']): RunRequest['effects'] {
+    const { http } = effects;
+    if (!http) return effects;
+    const send: typeof http.send = async (request) => {
+      const allowed = await this.#allowed(undefined);
+      return allowed.ok ? http.send(request) : { kind: 'refused', error: allowed.error, bytes: 0 };
+    };
+    return { ...effects, http: { ...http, send } };
   }
 
   async #allowed(recorded: Promise<Result<null>> | undefined): Promise<Result<null>> {
