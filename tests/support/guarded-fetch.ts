@@ -33,8 +33,10 @@ export function through(answer, guard = screen, settings = {}) {
       signal: new AbortController().signal,
       onEgress: () => {},
     };
-    const grants = { http: { hosts: [new URL(url).host], methods: ['GET', 'POST'] } };
-    const http = { resolve: async () => ['8.8.8.8'], send };
+    const grants = {
+      http: { hosts: [new URL(url).host], methods: ['GET', 'POST'], privateAddresses: true },
+    };
+    const http = { resolve: async () => ['127.0.0.1'], send };
     const context = { guards: { declared: [{ name: 'screen', ...settings }], link } };
     const { value } = await serveWithGuards(
       { call, effects: { http }, context },
