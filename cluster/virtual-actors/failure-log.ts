@@ -146,9 +146,13 @@ export class FailureLog {
       return this.#tally(all, '', true);
     }
     const facts = factsOf(report, error);
+    const status = thrownStatusOf(error);
     // One line of code can meet a rate limit and an expired key, which need different fixes.
-    const [entry = ''] = catalogEntryOf(error.code, error.message, thrownStatusOf(error)) ?? [];
-    const detail = (facts.at ?? maskedMessage(error.message.replace(report.address, ''))) + entry;
+    const [entry = ''] = catalogEntryOf(error.code, error.message, status) ?? [];
+    // A client throws every refusal of a service at one line, so the position does not tell those apart.
+    const isRelayed = entry === '' && (status !== undefined || facts.at?.includes('node_modules/'));
+    const masked = (): string => maskedMessage(error.message.replace(report.address, ''));
+    const detail = (facts.at ?? masked()) + (facts.at && isRelayed ? masked() : entry);
     const known = this.#tallies.get(idOf(facts, detail));
     if (known) return known;
     const causes = this.#causesByTenant.get(tenant) ?? 0;

@@ -3,6 +3,7 @@ import type { ErrorCode } from '../errors/error-table.ts';
 import { FAILURE_CATALOG } from './catalog.ts';
 import type { CatalogEntry, KnownFailure } from './catalog-entry.ts';
 import type { TriageLabel } from './playbook.ts';
+import { quotedText, sentencesOf } from './quoted-text.ts';
 import { entryByTerms } from './terms.ts';
 import { TRIAGE } from './triage.ts';
 
@@ -19,6 +20,7 @@ export const QUOTING_CODES: ReadonlySet<string> = new Set<ErrorCode>([
   'ACTOR_FAILED',
   'CODE_THREW',
   'EGRESS_FAILED',
+  'GUARD_BLOCKED',
   'HTTP_STATUS',
   'SERVICE_BUSY',
   'SERVICE_FAILED',
@@ -28,11 +30,6 @@ export const QUOTING_CODES: ReadonlySet<string> = new Set<ErrorCode>([
   'WORKFLOW_THREW',
 ]);
 
-/** A failed turn's log line keeps no more, and the limit bounds the time that matching takes. */
-const LENGTH_MAX = 1_000;
-const PLACE = /^(?:step \S+: )?(?:(?:\S+ ){1,3}?(?:threw|failed while handling \S+) )?/;
-/** Skein's own words before a service's answer, whose "model" is no term of that answer. */
-const SERVICE = /^model \S+ (?:failed|rejected the call)/;
 const NAMED_STATUS =
   /\b(?:status(?:[ _]?code)?|(?:response|error) code|HTTP)["':= ]{1,3}(\d{3})\b/i;
 /** SDKs start a message with the status. A plain `Error` may start with a count instead. */
@@ -40,13 +37,6 @@ const LEADING_STATUS = /(?:\wError: |Error: (?=\d{3} [A-Z{])|: \[)(\d{3}) /;
 /** An application's own error can have the same terms, as in "car model not found". */
 const GUESS = 'The message only suggests this cause.';
 const ENTRIES = Object.entries(FAILURE_CATALOG);
-
-/** Returns the message without the names of the step and the code that threw, and without URLs, whose words say nothing about the cause. */
-export const quotedText = (message: string): string =>
-  message
-    .slice(0, LENGTH_MAX)
-    .replace(PLACE, '')
-    .replace(/\bhttps?:\/\/\S+/g, '…');
 
 /**
  * Returns the entry that matches the wording, or else the HTTP status, or else the terms. An error that
@@ -66,7 +56,7 @@ export function catalogEntryOf(
     thrownStatus ?? Number((NAMED_STATUS.exec(text) ?? LEADING_STATUS.exec(text))?.[1]);
   const byStatus = ENTRIES.find(([, { statuses }]) => statuses?.includes(status));
   if (byStatus && !byStatus[1].isBroad) return byStatus;
-  const byTerms = entryByTerms(text.replace(SERVICE, ''));
+  const byTerms = entryByTerms(sentencesOf(text));
   const [id, entry] = ENTRIES.find(([each]) => each === byTerms) ?? [];
   return id && entry ? [id, { ...entry, cause: `${GUESS} ${entry.cause}` }] : byStatus;
 }

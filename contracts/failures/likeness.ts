@@ -3,7 +3,7 @@
  * "cannot read the ledger" and "cannot write the ledger" share most words. So messages are alike only if
  * neither replaces a word of the other, apart from the words that look like values.
  */
-import { quotedText } from './diagnosis.ts';
+import { quotedText, sentencesOf } from './quoted-text.ts';
 
 /** What a message says, without its filler words. */
 export interface Gist {
@@ -49,7 +49,7 @@ function isValueAt(tokens: readonly string[], lower: readonly string[], at: numb
 
 /** Reduces a message to the words that tell its cause. */
 export function gistOf(message: string): Gist {
-  const tokens = quotedText(message)
+  const tokens = sentencesOf(quotedText(message))
     .replace(ERROR_NAME, '')
     .replace(/can['’]t/gi, 'cannot')
     .replace(/n['’]t\b/gi, ' not')

@@ -2,6 +2,23 @@
 import type { CatalogPart } from './catalog-entry.ts';
 
 export const MODEL_FAILURES: CatalogPart = {
+  'guard-failed': {
+    triage: 'code',
+    cause:
+      'A guard threw, took too long, does not exist or gave no verdict. A guard that fails blocks.',
+    retry: 'no',
+    next: 'Correct the guard or its name, and deploy it. Then `skein runs retry ID --new-code` asks it again.',
+    wording: /the guard \S{1,200} blocked [^:]{1,200}: the guard failed: /,
+    isBroad: true,
+  },
+  'guard-blocked': {
+    triage: 'deliberate',
+    cause: 'A guard has blocked a text on its way to or from the model.',
+    retry: 'no',
+    next: 'Read the guard’s reason. If it is right, change the input. Otherwise correct the guard, and retry.',
+    wording: /the guard \S{1,200} blocked an? (?:prompt|result|call|answer)\b/,
+    isBroad: true,
+  },
   'agent-loop': {
     triage: 'model',
     cause: 'The agent kept calling tools until it reached its limit on rounds.',
@@ -9,7 +26,7 @@ export const MODEL_FAILURES: CatalogPart = {
     next: 'Read its tool calls. If they repeat, correct the tool whose result does not help, or state in the prompt when to stop. Raise the limit, such as `turns`, only if each round made progress.',
     codes: ['TURNS_EXCEEDED'],
     wording:
-      /still requests tool calls after|recursion limit of \d+ reached|max(?:imum)? (?:turns|iterations)\b.{0,12}(?:exceeded|reached)|stopped due to (?:max iterations|iteration limit)/i,
+      /still requests tool calls after|recursion limit of \d+ reached|max(?:imum)? (?:turns|iterations)\b.{0,12}(?:exceeded|reached)|reached max(?:imum)? (?:turns|iterations|steps)|stopped due to (?:max iterations|iteration limit)/i,
     mast: ['FM-1.3', 'FM-1.5', 'FM-2.3'],
   },
   'answer-cut-off': {
@@ -76,7 +93,7 @@ export const MODEL_FAILURES: CatalogPart = {
     retry: 'no',
     next: 'Add credit or raise the limit at the provider. For a model, `otherwise` names fallbacks.',
     wording:
-      /exceeded your current quota|(?:credit|account) balance.{0,10} (?:too low|insufficient)|(?:insufficient|not enough|out of|no|more)[_ ]credits\b|insufficient[_ ]quota|payment required|spend(?:ing)? (?:limit|cap).{0,12} (?:reached|exceeded)|billing[_ ]hard[_ ]limit/i,
+      /exceeded your current quota(?!.{0,600}(?:retry in \d|per_?minute))|insufficient balance|(?:credit|account) balance.{0,10} (?:too low|insufficient)|(?:insufficient|not enough|out of|no|more)[_ ]credits\b|insufficient[_ ]quota|payment required|spend(?:ing)? (?:limit|cap).{0,12} (?:reached|exceeded)|billing[_ ]hard[_ ]limit/i,
     statuses: [402],
   },
   'content-filtered': {
@@ -125,7 +142,7 @@ export const MODEL_FAILURES: CatalogPart = {
     cause: 'The response ended before it was complete. The provider may charge for it.',
     retry: 'yes',
     next: 'If long answers always fail, raise the idle timeout of the proxy in between.',
-    wording: /response stream ended early|premature close|incomplete chunked read/i,
+    wording: /response (?:stream ended early|was cut off)|premature close|incomplete chunked read/i,
   },
   'node-rate-limit': {
     triage: 'capacity',

@@ -70,7 +70,8 @@ messages are then compared in this order:
 3. Messages match if they have the same words in any order, apart from values and filler words. This needs English, and it
    knows no synonyms.
 
-A node counts the failed turns at one source position together, unless they are different known failures.`,
+A node counts the failed turns at one source position together, unless they are different known failures, or different errors of a
+service or a library.`,
     `Precision is the share of the pairs of messages in a group that have one cause. Recall is the share of the pairs with one cause
 that are in a group. These are the figures for the model-labelled messages in \`tests/fixtures/failure-messages\`:`,
     table(

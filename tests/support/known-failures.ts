@@ -29,7 +29,15 @@ export type Reproduction =
   /** A sandboxed skill has this body. */
   | { readonly skill: string }
   /** The test has a plan or a workflow of this name. */
-  | { readonly special: 'budget' | 'node-limit' | 'slow-tool' | 'slow-once' };
+  | {
+      readonly special:
+        | 'budget'
+        | 'node-limit'
+        | 'slow-tool'
+        | 'slow-once'
+        | 'failed-guard'
+        | 'blocking-guard';
+    };
 
 const refusal = (status: number, message: string, code?: string): Reproduction => ({
   status,
@@ -45,6 +53,8 @@ const sqlite = (statements: string): Reproduction => ({
 });
 
 export const REPRODUCTIONS: Readonly<Record<string, Reproduction>> = {
+  'guard-failed': { special: 'failed-guard' },
+  'guard-blocked': { special: 'blocking-guard' },
   'agent-loop': {
     provider: { calls: [{ tool: 'hello', input: { name: 'Ada' } }] },
     step: { tools: ['hello'], turns: 2 },

@@ -148,6 +148,20 @@ it('explains a run and a turn by the status of the error, which is not in its me
     ]);
 });
 
+it('keeps apart the unknown errors of a service that an actor throws at one line', async () => {
+  const tenant = app.tenant('shop');
+  await tenant.configure({});
+  const source = THROWERS['clerk.ts'].replace(
+    'new Error(message)',
+    'Object.assign($&, { status: 400 })',
+  );
+  await tenant.deploy({ files: { 'clerk.ts': source } });
+  const shop = clientOf('shop', 'runner');
+  for (const message of ['content is required', 'the temperature is out of range'])
+    await expect(shop.ask('clerk', 'a', 'answer', message)).rejects.toThrow(message);
+  expect((await shop.failedTurns()).causes).toHaveLength(2);
+});
+
 it('explains a known failure by its ID, and a code with its playbook entry', async () => {
   expect(await prose('explain', 'agent-loop')).toMatch(
     /^agent-loop: The agent kept.*Triage: model.* 1\. Read/,

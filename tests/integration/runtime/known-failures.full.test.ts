@@ -12,6 +12,7 @@ import {
 } from '../../../entry/test-kit/index.ts';
 import { readEffects, type SkeinNode } from '../../../runtime/index.ts';
 import { testCertificates } from '../../support/certificates.ts';
+import { INJECTION, SCREEN } from '../../support/guards.ts';
 import {
   REPRODUCTIONS,
   type Reproduction,
@@ -66,6 +67,7 @@ beforeAll(async () => {
       once: { effects: 'once', run: () => work() },
     },
   });
+  valueIn(await node.register(SCREEN));
 });
 afterAll(async () => {
   await node.close();
@@ -123,6 +125,10 @@ function reproduce(id: string, how: Reproduction): Promise<StructuredOutcome> {
     return runPlan([{ skill: `${files.folder}/${id}`, input: {} }]);
   }
   if (how.special === 'budget') return runPlan([ask(), ask()], { budget: { attempts: 1 } });
+  if (how.special === 'blocking-guard' || how.special === 'failed-guard')
+    return runPlan([ask({ prompt: how.special === 'failed-guard' ? 'CRASH' : INJECTION })], {
+      guards: ['screen'],
+    });
   if (how.special === 'node-limit')
     return runPlan([ask({ model: 'rare' }), ask({ model: 'rare' })]);
   return callTool(

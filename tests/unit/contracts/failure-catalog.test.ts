@@ -64,6 +64,22 @@ describe('the catalog of known failures', () => {
     expect(diagnosisOf(code, message)).toEqual({ triage: TRIAGE[code], known: null });
   });
 
+  const ofSdk = (message, prompt) =>
+    `workflow ask threw AI_APICallError: ${message} (models/user.ts:10:33) {"url":"https://ai.test/v1","requestBodyValues":{"model":"m","messages":[{"content":"${prompt}"}]…`;
+  it.each([
+    [ofSdk('Field required', 'my credit balance is too low'), undefined],
+    [ofSdk('user not found', 'Hello'), undefined],
+    [ofSdk('Too many requests', 'the maximum context length is 8192 tokens'), 'rate-limited'],
+    [`${ofSdk('Cannot connect', 'duplicate key value')}; caused by ECONNRESET`, 'connection-lost'],
+    ['ask threw Error: 400 Field required {"headers":{"x-ratelimit-limit":"500"}}', undefined],
+    ['ask threw Error: 400 the model needs text {"type":"invalid_request_error"}', undefined],
+    ['ask threw Error: 400 {"error":{"message":"prompt is too long"}}', 'context-too-long'],
+    ['ask threw Error: You exceeded your current quota. Please retry in 21.4s.', 'rate-limited'],
+    ['ask threw Error: 400 the guard vet blocked a prompt: it says rate limited', 'guard-blocked'],
+  ])('reads the answer and not the request in %s', (message, id) => {
+    expect(diagnosisOf('WORKFLOW_THREW', message).known?.id).toBe(id);
+  });
+
   it('recognizes a new wording by its terms, and says that this is a guess', () => {
     const known = (message, status) => diagnosisOf('TOOL_THREW', message, status).known;
     const message = 'sync threw QuotaError: 61 calls in the last minute are above your plan';
