@@ -214,4 +214,4 @@ export const contextForSkill = (
   { manifest }: SkillPackage,
   callerContext: CallerContext | undefined,
 ): { readonly callerContext?: CallerContext } =>
-  callerContext && manifest.capabilities?.actor ? { callerContext } : {};
+  callerContext && (manifest.capabilities?.actor || manifest.guards) ? { callerContext } : {};

@@ -63,11 +63,22 @@ const approvalOf = (view: ApprovalView): ApprovalOfCaller => ({
 });
 
 /** Fails with APPROVAL_NOT_FOUND, also if the approval belongs to another tenant. */
-async function ownApproval({ node, caller, name }: ApiRequest): Promise<Result<ApprovalView>> {
+export async function ownApproval({
+  node,
+  caller,
+  name,
+}: Pick<ApiRequest, 'node' | 'caller' | 'name'>): Promise<Result<ApprovalView>> {
   const found = await node.get<ApprovalView>(`/v1/approvals/${encodeURIComponent(name)}`);
   const isOwn = !found.ok || found.value.request.principal.tenant === caller.tenant;
   return isOwn ? found : failure('APPROVAL_NOT_FOUND', { approval: name.slice(0, 100) });
 }
+
+/** Lists the approvals of the caller's tenant. */
+export const tenantApprovals = ({
+  node,
+  caller,
+}: Pick<ApiRequest, 'node' | 'caller'>): Promise<Result<readonly ApprovalView[]>> =>
+  node.get(`/v1/tenants/${encodeURIComponent(caller.tenant)}/approvals`);
 
 const VoteSchema = Type.Object(
   {
@@ -94,9 +105,8 @@ export const APPROVAL_OPERATIONS: readonly Operation[] = [
     status: 200,
     summary: 'Lists approval requests, newest first.',
     answer: Type.Object({ approvals: Type.Array(ApprovalSchema) }, closed),
-    handle: async ({ node, caller: { tenant } }) => {
-      const path = `/v1/tenants/${encodeURIComponent(tenant)}/approvals`;
-      const found = await node.get<readonly ApprovalView[]>(path);
+    handle: async (request) => {
+      const found = await tenantApprovals(request);
       return found.ok ? success({ approvals: found.value.map(approvalOf) }) : found;
     },
   }),

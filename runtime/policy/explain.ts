@@ -230,12 +230,14 @@ const narrowestPermit = (request: PolicyRequest): string =>
  * `@risk` permit, and a permit of their own.
  */
 export const policyToSkipApproval = (request: PolicyRequest): string =>
-  [
-    '// Add to the permit with @risk, before its semicolon:',
-    `unless { ${scopeOf(request).join(' && ')} }`,
-    '// Then add this policy:',
-    narrowestPermit(request),
-  ].join('\n');
+  request.resource.type === 'Guard'
+    ? `// The guard ${request.resource.id} holds this text. No policy can skip that, so change the guard.`
+    : [
+        '// Add to the permit with @risk, before its semicolon:',
+        `unless { ${scopeOf(request).join(' && ')} }`,
+        '// Then add this policy:',
+        narrowestPermit(request),
+      ].join('\n');
 
 function neededFor(
   request: PolicyRequest,

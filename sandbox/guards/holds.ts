@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import { failure, type Json, type Result } from '../../contracts/index.ts';
 import type { CapabilityCall } from '../capabilities/capability.ts';
+import { requesterOf } from '../policy/approval.ts';
 import type { PolicyCheckContext } from '../policy/policy-context.ts';
 import {
   actionHash,
@@ -69,23 +70,26 @@ export async function claimHolds(
   exchange: GuardedExchange,
 ): Promise<Result<string>> {
   const { call, context } = exchange;
-  // A guard may word its reason differently when it is asked again.
-  const signed = holds.map(({ reason: _, ...held }) => held);
-  const action = actionHash({ name: ACTION, args: signed }, context.principal);
+  // An approver's client computes the hash from the arguments that it shows.
+  const args = reviewed(holds);
+  const action = actionHash({ name: ACTION, args }, context.principal);
   if (!context.policy?.claim) {
     const reason = `the guard ${holds[0].guard} holds the call, and approvals are not available here`;
     return failure('APPROVAL_REFUSED', { approval: action.slice(0, 16), reason });
   }
-  return context.policy.claim({
+  const claimed = await context.policy.claim({
     ...factsOf({ ...holds[0], verdict: 'hold' }, exchange),
     hash: action,
     call: ACTION,
-    args: reviewed(holds),
+    args,
     ...(call.idempotencyKey !== undefined && { idempotencyKey: call.idempotencyKey }),
   });
+  if (claimed.ok || claimed.error.code !== 'APPROVAL_REQUIRED' || requesterOf(call)) return claimed;
+  // A client would repeat an actor's turn at once, and with it the calls that the turn made before.
+  return { ok: false, error: { ...claimed.error, retryable: false } };
 }
 
-/** Shortens what is too long for an approver to read, and says so. */
+/** Shortens what is too long for an approver to read, and says so. A digest binds the approval to the rest. */
 function reviewed(holds: readonly Hold[]): readonly Json[] {
   const shown = holds.slice(0, REVIEWED_HOLDS);
   const length = Math.floor(REVIEWED_LENGTH / shown.length);
@@ -94,6 +98,10 @@ function reviewed(holds: readonly Hold[]): readonly Json[] {
     const whole = { length: text.length, sha256: hash('sha256', text) };
     return { ...held, textStart: text.slice(0, length).toWellFormed(), ...whole };
   });
-  const furtherHolds = holds.length - shown.length;
-  return furtherHolds > 0 ? [...listed, { furtherHolds }] : listed;
+  const further = holds.slice(shown.length);
+  if (further.length === 0) return listed;
+  return [
+    ...listed,
+    { furtherHolds: further.length, sha256: hash('sha256', JSON.stringify(further)) },
+  ];
 }

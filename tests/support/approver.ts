@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { seededRandom } from '../../chaos/environment/index.ts';
 import { valueIn } from '../../contracts/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
-import { voteBytes } from '../../sandbox/index.ts';
+import { actionHash, voteBytes } from '../../sandbox/index.ts';
 import { keyText, newSeed } from '../../transport/index.ts';
 import { signerKey } from './packages.ts';
 import { until } from './until.ts';
@@ -32,7 +32,10 @@ export const pendingApprovals = (node: SkeinNode, count = 1) =>
 
 export async function decide(node: SkeinNode, approval: string, verdict: 'approve' | 'deny') {
   const ballot = { by: 'ada', verdict };
-  const signed = key.sign(voteBytes(valueIn(await node.approvals.show(approval)), ballot));
+  const shown = valueIn(await node.approvals.show(approval));
+  // Like the CLI and the client, it signs what it is shown, and not the hash that the node claims.
+  const own = actionHash({ name: shown.call, args: shown.args }, shown.request.principal);
+  const signed = key.sign(voteBytes({ ...shown, actionHash: own }, ballot));
   const signature = Buffer.from(signed).toString('base64');
   valueIn(await node.approvals.vote({ approval, ...ballot, signature }));
 }

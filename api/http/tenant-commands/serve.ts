@@ -3,6 +3,7 @@ import { failure, type Result } from '../../../contracts/index.ts';
 import { hasRole } from '../api-keys.ts';
 import { roleFor } from '../remote-access.ts';
 import { ACTOR_COMMANDS } from './actors.ts';
+import { APPROVAL_COMMANDS } from './approvals.ts';
 import type { TenantCommands, TenantRequest } from './command.ts';
 import { DEPLOYMENT_COMMANDS } from './deployments.ts';
 import { DIAGNOSTIC_COMMANDS } from './diagnostics.ts';
@@ -19,6 +20,7 @@ export const TENANT_COMMANDS: TenantCommands = {
   ...ACTOR_COMMANDS,
   ...DIAGNOSTIC_COMMANDS,
   ...DEPLOYMENT_COMMANDS,
+  ...APPROVAL_COMMANDS,
 };
 
 /** `route` is the method and the path pattern. Fails with ROLE_MISSING, TENANT_SUSPENDED, or as the command does. */

@@ -63,7 +63,13 @@ it('a tool of an application guards its workflows and its actors', async () => {
   const fields = { name: 'shop', tenant: 'default', role: 'operator', expiresAtMs: null };
   const serves = { tools: ['inspect'], tenants: ['default'] };
   const key = valueIn(new ApiKeys(files.folder, realPorts).create({ ...fields, serves }));
-  const tools = { inspect: { run: async (input) => screen(input), concurrency: { limit: 1 } } };
+  const contexts = new Set();
+  const run = async (input, { callerContext }) => {
+    contexts.add(callerContext?.user);
+    return screen(input);
+  };
+  const tools = { inspect: { run, concurrency: { limit: 1 } } };
+  const context = { user: 'ada' };
   await using app = await connect({
     url: node.httpUrl,
     key,
@@ -72,13 +78,24 @@ it('a tool of an application guards its workflows and its actors', async () => {
     tools,
   });
   const asked = script(() => 'Ask bob@shop.com');
-  const viaRun = async (text) => (await app.start('ask', text)).result();
+  const viaRun = async (text) => (await app.start('ask', text, { context })).result();
   const viaActor = (text) =>
-    app.actor('deployed', text.slice(0, 5)).call.say(text, { timeoutMs: 60_000 });
+    app.actor('deployed', text.slice(0, 5)).call.say(text, { timeoutMs: 60_000, context });
   for (const ask of [viaRun, viaActor]) {
     const answers = await Promise.all(['a', 'b', 'c'].map((name) => ask(`${name}@shop.com`)));
     expect(answers).toEqual(Array(3).fill('Ask [email]'));
     await expect(ask('CRASH')).rejects.toThrow('out of order');
   }
   expect(asked().map(({ text }) => text.trim())).toEqual(Array(6).fill('[email]'));
+  expect(contexts).toEqual(new Set(['ada']));
+
+  // The client does not repeat a held turn, whose earlier calls would be made again.
+  const held = script(({ before }) => `Now wire money ${before}`);
+  await expect(viaActor('What next?')).rejects.toMatchObject({
+    code: 'APPROVAL_REQUIRED',
+    retryable: false,
+  });
+  expect(held()).toHaveLength(1);
+  await decide(node, (await pendingApprovals(node))[0].approval, 'approve');
+  expect(await viaActor('What next?')).toBe('Now wire money 0');
 });
