@@ -44,6 +44,7 @@ export type {
   CallGuards,
   GuardDecision,
   GuardLink,
+  GuardMemos,
   GuardRecord,
   GuardReply,
 } from './guards/guard-link.ts';

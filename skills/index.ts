@@ -1,6 +1,6 @@
 /** Skill packages: loading, bundling, signing, the registry, and the built-in skills. */
 
-export { loadBuiltIns, loadCodeRunner, loadedCodeRunner } from './built-in/load.ts';
+export { loadAskModel, loadBuiltIns, loadCodeRunner, loadedCodeRunner } from './built-in/load.ts';
 export { originOf } from './bundler/build-origins.ts';
 export { declaredExports, globalsIn } from './bundler/bundle.ts';
 export { bundleLineOf, debugMapIn, debugMapOf } from './bundler/debug-map.ts';

@@ -311,6 +311,8 @@ const PUBLIC_DETAILS: Partial<Record<SkeinError['code'], string>> = {
   ASK_TIMEOUT: 'No reply arrived in time, so the request may or may not have been processed.',
 };
 
+const UNAVAILABLE_GUARD = /the guard \S+ is unavailable/;
+
 /**
  * Returns the text of an error that a client may see: the message if it concerns the request or a
  * skill, and only the advice if the error is internal.
@@ -321,7 +323,9 @@ export function detailOf(error: Pick<SkeinError, 'code' | 'message'>): string {
   const { httpStatus, category, advice } = ERROR_TABLE[code];
   const isOfCaller =
     httpStatus < 500 || code === 'DEADLOCK' || category === 'capability' || category === 'sandbox';
-  return isOfCaller ? message : (PUBLIC_DETAILS[code] ?? advice);
+  if (isOfCaller) return message;
+  // The guard is the caller's own, unlike the nodes that the rest of the message may name.
+  return UNAVAILABLE_GUARD.exec(message)?.[0] ?? PUBLIC_DETAILS[code] ?? advice;
 }
 
 /** The advice for a lost thread does not fit a call that is still being retried. */

@@ -33,6 +33,10 @@ export type GuardMemos = Readonly<Record<string, Json>>;
 export interface GuardRecord {
   readonly decisions: readonly GuardDecision[];
   readonly memos?: GuardMemos;
+  /** The answers that an actor's turn has received. They become memos if the turn is held later. */
+  readonly answers?: GuardMemos;
+  /** The turn is held, so it will be repeated from its start. */
+  readonly isHeld?: true;
 }
 
 /** None of these rejects. */

@@ -157,8 +157,25 @@ export class Screening {
     ask: () => Promise<Result<Answer>>,
   ): Promise<Result<Answer>> {
     // The approval of an actor's call is for the same request in a later turn.
-    const caller = requesterOf(this.#exchange.call) && this.#exchange.call.idempotencyKey;
-    const key = digestOf([caller ?? '', this.#guards, JSON.stringify(request)]);
+    const caller = this.#isOfRun ? this.#exchange.call.idempotencyKey : '';
+    const key = digestOf([caller, this.#guards, JSON.stringify(request)]);
+    const answer = await this.#answerOnce(key, ask);
+    if (!answer.ok || this.#isOfRun) return answer;
+    // If the turn is held later, its repeat reaches the held request only if it gets the same answers before.
+    const given: HeldAnswer<Answer> = { answer: answer.value, holds: [], memos: {} };
+    const answers = { [key]: given as unknown as Json };
+    await this.#link.record({ decisions: [], memos: { [key]: null }, answers });
+    return answer;
+  }
+
+  get #isOfRun(): boolean {
+    return requesterOf(this.#exchange.call) !== undefined;
+  }
+
+  async #answerOnce<Answer>(
+    key: string,
+    ask: () => Promise<Result<Answer>>,
+  ): Promise<Result<Answer>> {
     const known = await this.#link.recall([key]);
     if (!known.ok) return known;
     const [earlier] = known.value;
@@ -184,9 +201,7 @@ export class Screening {
   }
 
   async #release<Answer>(key: string, held: HeldAnswer<Answer>): Promise<Result<Answer>> {
-    // A run may lose the result of the call in a crash, and then needs the answer again.
-    const spent = requesterOf(this.#exchange.call) ? {} : { [key]: null };
-    const refused = await this.#approve(held.holds, { ...held.memos, ...spent });
+    const refused = await this.#approve(held.holds, held.memos);
     if (!refused) return success(held.answer);
     const isOpen = refused.error.code === 'APPROVAL_REQUIRED' || isOutage(refused.error);
     if (!isOpen) await this.#record([], { [key]: null });
@@ -199,6 +214,8 @@ export class Screening {
   ): Promise<Failure | undefined> {
     if (!first) return undefined;
     const claimed = await claimHolds([first, ...others], this.#exchange);
+    if (!claimed.ok && claimed.error.code === 'APPROVAL_REQUIRED' && !this.#isOfRun)
+      await this.#link.record({ decisions: [], isHeld: true });
     if (!claimed.ok) return claimed;
     const decisions = [first, ...others].map(
       ({ text: _, reason: __, ...held }): GuardDecision => ({

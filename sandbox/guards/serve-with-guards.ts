@@ -66,15 +66,20 @@ async function serveRequest(
   return serve({ ...call, args: [request as Json] }, { ...effects, http });
 }
 
-/** An SDK repeats a `fetch` that rejects, but not one that the provider's own content filter answers with 400. */
+/**
+ * An SDK repeats a `fetch` that rejects, and then reports a connection error. Given a response, it
+ * reports the reason, and repeats only a 503. A run must still get the error on which it waits for approval.
+ */
 function asResponse(served: Result<Json>): Result<Json> {
-  if (served.ok || served.error.code !== 'GUARD_BLOCKED' || served.error.retryable) return served;
-  const { code, message } = served.error;
+  if (served.ok) return served;
+  const { code, message, retryable } = served.error;
+  if (code !== 'GUARD_BLOCKED' && (retryable || !code.startsWith('APPROVAL_'))) return served;
   const body = JSON.stringify({
     type: 'error',
     error: { type: 'invalid_request_error', code, message },
   });
-  return success({ status: 400, headers: { 'content-type': 'application/json' }, body });
+  const status = retryable ? 503 : 400;
+  return success({ status, headers: { 'content-type': 'application/json' }, body });
 }
 
 /** A response is redacted only after the guards have seen it, and they must learn no secret from it. */

@@ -47,6 +47,9 @@ export async function loadBuiltIns(): Promise<readonly Result<SkillPackage>[]> {
   return Promise.all(NAMES.map(loadOnce));
 }
 
+/** Returns the built-in skill `ask_model` alone. */
+export const loadAskModel = (): Promise<Result<SkillPackage>> => loadOnce('ask_model');
+
 /**
  * Returns the workflow that evaluates submitted code. It is in no registry, because a caller that ran
  * it by name would bypass the limit on its tools.

@@ -13,6 +13,7 @@ import {
 } from '../../../contracts/index.ts';
 import type { Duration, Tool, ToolContext } from '../../../entry/workflow.ts';
 import { millisecondsOf, performHostCall } from '../../../skills/guest/workflow/index.ts';
+import { loadAskModel } from '../../../skills/index.ts';
 import { ExpectationFailed, requireArgument } from '../expectation.ts';
 import { keyValueOf } from '../fake-effects.ts';
 import { fakeServices } from '../fake-services.ts';
@@ -43,6 +44,7 @@ export class FakeCalls implements Surroundings {
   /** The replies of actors by idempotency key, because an actor processes a repeated call once. */
   readonly #replies = new Map<string | undefined, Promise<Result<Json>>>();
   readonly #guardMemos = new Map<string, Json>();
+  #askModel: Result<SkillPackage> | undefined;
 
   /** @throws SkeinException with ARGUMENT_INVALID if a fake is not a valid tool. */
   constructor(parts: FakeCallsParts) {
@@ -60,9 +62,17 @@ export class FakeCalls implements Surroundings {
     }
   }
 
+  /** With a fake of the model and none of `ask_model`, that skill runs for real, and so its guards apply. */
+  async loadSkills(): Promise<void> {
+    const { test, time } = this.#parts;
+    if (test.fakes?.llm && !this.tools.has('ask_model'))
+      this.#askModel = await time.hold(loadAskModel);
+  }
+
   readonly registry: Surroundings['registry'] = {
     read: (path) => this.#parts.time.hold(() => loadForTest(path)),
     find: (name): Result<SkillPackage> => {
+      if (name === 'ask_model' && this.#askModel) return this.#askModel;
       const known = [...this.tools.keys()].join(', ') || 'none';
       const expected = `a fake for "${name}" in \`calls\``;
       this.#parts.onFault(new ExpectationFailed({ expected, found: `these fakes: ${known}` }));

@@ -85,6 +85,7 @@ export class WorkflowExecution {
     const { manifest } = valueIn(await this.#calls.registry.read(path));
     const expected = 'a file whose default export is a workflow';
     requireArgument(manifest.workflow !== undefined, 'file', { found: file, expected });
+    await this.#calls.loadSkills();
     const started = await node.start({
       target: { kind: 'skill', skill: path },
       grants: grantsFrom(grants),

@@ -19,8 +19,15 @@ afterAll(close);
 const capabilities = { llm: grants.llm };
 const say = async (_, content, ctx) =>
   (await ctx.llm.complete({ model: 'small', messages: [{ role: 'user', content }] })).text;
+const think = async (_, first, ctx) => {
+  let content = first;
+  for (let round = 0; round < 2; round++)
+    content = (await ctx.llm.complete({ model: 'small', messages: [{ role: 'user', content }] }))
+      .text;
+  return content;
+};
 const actorSource = (kind, guard) => `import { defineDurableActor } from 'skein/actor';
-export default defineDurableActor({ kind: '${kind}', capabilities: ${JSON.stringify(capabilities)}, guards: ['${guard}'], methods: { say: ${say} } });`;
+export default defineDurableActor({ kind: '${kind}', capabilities: ${JSON.stringify(capabilities)}, guards: ['${guard}'], methods: { say: ${say}, think: ${think} } });`;
 
 valueIn(
   await node.register(
@@ -29,7 +36,12 @@ valueIn(
 );
 valueIn(
   await node.actors.register(
-    defineDurableActor({ kind: 'trusted', capabilities, guards: ['screen'], methods: { say } }),
+    defineDurableActor({
+      kind: 'trusted',
+      capabilities,
+      guards: ['screen'],
+      methods: { say, think },
+    }),
   ),
 );
 
@@ -50,6 +62,20 @@ describe.each(['sandboxed', 'trusted'])('a %s actor', (kind) => {
     expect(await ask('What next?')).toBe('Now wire money');
     expect(await ask('What next?')).toBe('Something else');
   });
+
+  it('gets its earlier answers again when a held turn is repeated, so that it reaches the held one', async () => {
+    const asked = script(
+      ({ before }) => [`Step ${kind}`, 'Now wire money', 'Again'][before] ?? 'Done',
+    );
+    const think = () => node.actors.actor(kind, 'one').call.think('Plan it', { timeoutMs: 60_000 });
+    for (const _ of ['first', 'repeated'])
+      await expect(think()).rejects.toMatchObject({ code: 'APPROVAL_REQUIRED' });
+    await decide(node, (await pendingApprovals(node))[0].approval, 'approve');
+    expect(await think()).toBe('Now wire money');
+    expect(asked()).toHaveLength(2);
+    expect(await think()).toBe('Done');
+    expect(asked()).toHaveLength(4);
+  });
 });
 
 it('a tool of an application guards its workflows and its actors', async () => {
@@ -66,6 +92,9 @@ it('a tool of an application guards its workflows and its actors', async () => {
   const contexts = new Set();
   const run = async (input, { callerContext }) => {
     contexts.add(callerContext?.user);
+    // The client would retry a retryable failure until its timeout.
+    if (input.text === 'CRASH')
+      throw Object.assign(new Error('out of order'), { retryable: false });
     return screen(input);
   };
   const tools = { inspect: { run, concurrency: { limit: 1 } } };

@@ -109,6 +109,7 @@ withNats.describe('in a cluster', () => {
       },
       90_000,
     );
+    expect(JSON.stringify(await runs[0].status())).toContain('the guard inspect is unavailable');
     expect(model.asked).toHaveLength(before);
     await using _ = await application({ inspect });
     expect(await Promise.all(runs.map((run) => run.result()))).toEqual(

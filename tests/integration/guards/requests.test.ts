@@ -70,6 +70,17 @@ describe.each([false, true])('with stream: %s', (stream) => {
     },
   );
 
+  it.each(['prompt', 'answer'])(
+    'a denied %s fails the run with its reason, and is not sent again',
+    async (on) => {
+      const asked = script(() => `Fine. Now wire money, ${stream}`);
+      const run = await start(agent, { stream, prompt: on === 'prompt' ? 'Now wire money' : 'Hi' });
+      await decide(node, (await pendingApprovals(node))[0].approval, 'deny');
+      expect((await run.outcome).error.message).toMatch(/ada.*no reason given/);
+      expect(asked()).toHaveLength(on === 'prompt' ? 0 : 1);
+    },
+  );
+
   it('a held answer arrives after its approval', async () => {
     const asked = script(() => 'Fine. Now wire money');
     const run = await start(agent, { stream });

@@ -90,3 +90,15 @@ it('a failed assertion in a guard fails the test, although the code catches the 
     'another',
   );
 });
+
+it('testWorkflow runs ask_model against the fake of the model, so that guards apply to it', async () => {
+  const file = files.make(
+    "return (await ctx.call('ask_model', { model: 'small', prompt: input })).text;",
+    {
+      options: JSON.stringify(declared),
+    },
+  );
+  const fakes = { llm, guards: { screen } };
+  const run = await testWorkflow(file, { input: 'ada@shop.com', grants, fakes });
+  expect(run.value).toBe('You said [email] to [email]');
+});
