@@ -128,7 +128,7 @@ function showApproval(view: ApprovalView): void {
     ['hash', view.actionHash],
     [
       'requested',
-      `${at(view.requestedAtMs)}; see skein runs ${view.askedBy === undefined ? view.correlationId : runOf(view.askedBy)}`,
+      `${at(view.requestedAtMs)}; see ${view.askedBy === undefined ? `skein trace ${view.correlationId}` : `skein runs ${runOf(view.askedBy)}`}`,
     ],
     ['expires', at(view.expiresAtMs)],
     ['approved by', `${approvedBy.join(', ') || 'no one'} (${approversNeeded} required)`],

@@ -198,7 +198,7 @@ function describeTransition(event: RunEvent): string | undefined {
       return `${event.step}: ${event.action} is ${event.risk} risk; waiting for approval ${event.approval} until ${until}Z`;
     }
     case 'step.resumed':
-      return `${event.step}: ${event.approval} was ${event.isDenied ? 'denied' : 'approved'}`;
+      return `${event.step}: ${event.approval} was approved`;
     case 'run.signalled':
       return `${printable(event.by)} sent signal ${event.name}`;
     case 'run.cancelling':

@@ -52,16 +52,18 @@ export const POLICY_ERRORS = {
     risk: string;
     approvers: number;
     expiresAtMs: number;
+    /** The guard that holds the text, if it is not the policy that asks for approval. */
+    guard?: string;
   }>(
     (d) =>
       `${d.action} has ${d.risk} risk and needs approval from ${d.approvers === 1 ? 'one approver' : `${d.approvers} approvers`}; the approval request is ${d.approval}`,
     'Review the action with `skein approvals show APPROVAL`, approve it with `skein approvals approve APPROVAL` and a key listed in approvers.yaml, and then repeat the call; for a failed run, use `skein runs retry ID`. An approval is valid for one execution.',
   ),
-  APPROVAL_REFUSED: denied<{ approval: string; reason: string }>(
+  APPROVAL_REFUSED: denied<{ approval: string; reason: string; guard?: string }>(
     (d) => `the decision on approval ${d.approval} was rejected: ${d.reason}`,
     'Nothing was approved. `skein approvals show APPROVAL` shows what the approval requires.',
   ),
-  APPROVAL_DENIED: denied<{ approval: string; by: string; reason: string }>(
+  APPROVAL_DENIED: denied<{ approval: string; by: string; reason: string; guard?: string }>(
     (d) => `${d.by} denied approval ${d.approval}: ${d.reason}`,
     'An approver reviewed this exact action and denied it. Talk to them before you run it again.',
   ),
@@ -70,7 +72,7 @@ export const POLICY_ERRORS = {
     403,
     1,
     'retryable',
-  )<{ approval: string; expiresAtMs: number }>(
+  )<{ approval: string; expiresAtMs: number; guard?: string }>(
     (d) => `approval ${d.approval} expired before it was granted`,
     'Run the action again to request a new approval.',
   ),

@@ -93,7 +93,7 @@ export const MODEL_FAILURES: CatalogPart = {
     retry: 'no',
     next: 'Add credit or raise the limit at the provider. For a model, `otherwise` names fallbacks.',
     wording:
-      /exceeded your current quota(?!.{0,600}(?:retry in \d|per_?minute))|insufficient balance|(?:credit|account) balance.{0,10} (?:too low|insufficient)|(?:insufficient|not enough|out of|no|more)[_ ]credits\b|insufficient[_ ]quota|payment required|spend(?:ing)? (?:limit|cap).{0,12} (?:reached|exceeded)|billing[_ ]hard[_ ]limit/i,
+      /^(?![\s\S]*(?:retry in \d|per_?minute))[\s\S]*exceeded your current quota|insufficient balance|(?:credit|account) balance.{0,10} (?:too low|insufficient)|(?:insufficient|not enough|out of|no|more)[_ ]credits\b|insufficient[_ ]quota|payment required|spend(?:ing)? (?:limit|cap).{0,12} (?:reached|exceeded)|billing[_ ]hard[_ ]limit/i,
     statuses: [402],
   },
   'content-filtered': {

@@ -42,7 +42,7 @@ export const SERVICE_FAILURES: CatalogPart = {
     retry: 'later',
     next: 'Give the call a `retry` option, which honours `Retry-After`. If that is not enough, send fewer requests at once, or ask the provider for a higher limit.',
     wording:
-      /rate[-_ ]?limit(?:ed\b|ing this|[-_ ](?:was |has been )?(?:reached|exceeded|error))|(?:exceed|hit|reach)\w{0,3} .{0,30}rate limit|too many requests|\bthrottl(?:ed|ing)|\brate\b.{0,40}exceeded|rate limits? (?:of )?\d|(?:request|call)s?[_ ](?:limit|quota)[_ ](?:exceeded|reached)|too many (?:calls|tokens, please wait)|reduce your request rate|quota.{0,600}(?:retry in \d|per_?minute)|resource[_ ](?:has been )?exhausted/i,
+      /rate[-_ ]?limit(?:ed\b|ing this|[-_ ](?:was |has been )?(?:reached|exceeded|error))|(?:exceed|hit|reach)\w{0,3} .{0,30}rate limit|too many requests|\bthrottl(?:ed|ing)|\brate\b.{0,40}exceeded|rate limits? (?:of )?\d|(?:request|call)s?[_ ](?:limit|quota)[_ ](?:exceeded|reached)|too many (?:calls|tokens, please wait)|reduce your request rate|quota[\s\S]{0,600}(?:retry in \d|per_?minute)|resource[_ ](?:has been )?exhausted/i,
     statuses: [429],
   },
   'service-overloaded': {

@@ -14,24 +14,18 @@ interface Rule {
 /** Matches the start of a word, so that a stem covers its inflections. */
 const anyOf = (stems: string): RegExp => new RegExp(`\\b(?:${stems})`);
 
-const ABOVE = anyOf(
-  'exceed|too (?:many|long|large|big|much|high)|(?:greater|larger|longer|more|higher) than|over(?:flow| the| limit| quota|\\b.*limit)|above|beyond|reach|hit\\b|surpass|breach|not fit|at most|must (?:be less|have less|not be more)|violat',
-);
-const USED_UP = anyOf(
-  'exceed|exhaust|reach|hit\\b|insufficient|not (?:have )?enough|too low|out of|used up|deplet|no (?:\\w+ )?(?:remaining|left|available)|negative|zero\\b|empty|full\\b',
-);
-const WRONG = anyOf(
-  'invalid|incorrect|wrong|bad\\b|not (?:a )?(?:valid|found|set|provided|recogni|correct|configured|accepted)|no\\b|missing|required|reject|unknown|malformed|denied|fail|disabled',
-);
-const ABSENT = anyOf(
-  'not (?:be )?(?:found|exist|available|supported|recogni)|unknown|no such|invalid|unsupported|deprecated|decommissioned|retired|no longer|not a valid|could not find',
-);
-const CREDENTIAL = anyOf(
-  '(?:api|access|secret|subscription|license|security|auth\\w*|bearer|refresh|oauth2?|id|session|sas|bot) ?(?:key|token)|credential|jwt|apikey',
-);
-const PERIOD = anyOf(
-  'per (?:sec|min|hour|day)|(?:a|each|last|this) (?:second|minute)|rate\\b|[rt]p[smd]\\b|qps|frequen|concurrent|hourly',
-);
+const ABOVE =
+  'exceed|too (?:many|long|large|big|much|high)|(?:greater|larger|longer|more|higher) than|over(?:flow| the| limit| quota|\\b.*limit)|above|beyond|reach|hit\\b|surpass|breach|not fit|at most|must (?:be less|have less|not be more)|violat';
+const USED_UP =
+  'exceed|exhaust|reach|hit\\b|insufficient|not (?:have )?enough|too low|out of|used up|deplet|no (?:\\w+ )?(?:remaining|left|available)|negative|zero\\b|empty|full\\b';
+const WRONG =
+  'invalid|incorrect|wrong|bad\\b|not (?:a )?(?:valid|found|set|provided|recogni|correct|configured|accepted)|no\\b|missing|required|reject|unknown|malformed|denied|fail|disabled';
+const ABSENT =
+  'not (?:be )?(?:found|exist|available|supported|recogni)|unknown|no such|invalid|unsupported|deprecated|decommissioned|retired|no longer|not a valid|could not find';
+const CREDENTIAL =
+  '(?:api|access|secret|subscription|license|security|auth\\w*|bearer|refresh|oauth2?|id|session|sas|bot) ?(?:key|token)|credential|jwt|apikey';
+const PERIOD =
+  'per (?:sec|min|hour|day)|(?:a|each|last|this) (?:second|minute)|rate\\b|[rt]p[smd]\\b|qps|frequen|concurrent|hourly';
 
 const RULES: readonly Rule[] = [
   {
@@ -40,7 +34,7 @@ const RULES: readonly Rule[] = [
       anyOf(
         'credits|(?:credit|account|wallet|prepaid) balance|billing (?:quota|limit)|monthly (?:usage|quota|limit|budget)|spending',
       ),
-      USED_UP,
+      anyOf(USED_UP),
     ],
     unless: anyOf('address|card\\b'),
   },
@@ -60,8 +54,8 @@ const RULES: readonly Rule[] = [
     id: 'rate-limited',
     all: [
       anyOf('request|call|quota|token|quer|api\\b|throughput'),
-      PERIOD,
-      anyOf(`limit|${ABOVE.source}`),
+      anyOf(PERIOD),
+      anyOf(`limit|${ABOVE}`),
     ],
   },
   {
@@ -71,14 +65,14 @@ const RULES: readonly Rule[] = [
   },
   {
     id: 'output-limit-too-high',
-    all: [anyOf('max (?:output |completion |new )?tokens'), anyOf(`must be|range|${ABOVE.source}`)],
+    all: [anyOf('max (?:output |completion |new )?tokens'), anyOf(`must be|range|${ABOVE}`)],
     unless: anyOf('context|input|prompt|messages'),
   },
   {
     id: 'context-too-long',
     all: [
       anyOf('context (?:length|window|size|limit)|max model len|sequence length|n ctx|token limit'),
-      anyOf(`max|limit|only|full|${ABOVE.source}`),
+      anyOf(`max|limit|only|full|${ABOVE}`),
     ],
   },
   {
@@ -86,18 +80,22 @@ const RULES: readonly Rule[] = [
     all: [
       anyOf('prompt|input|messages?\\b|context|conversation|model'),
       anyOf('tokens\\b|token count'),
-      ABOVE,
+      anyOf(ABOVE),
     ],
   },
   {
     id: 'credential-expired',
     all: [
-      anyOf(`token\\b|password|login|authori[sz]ation|authentication|${CREDENTIAL.source}`),
+      anyOf(`token\\b|password|login|authori[sz]ation|authentication|${CREDENTIAL}`),
       anyOf('expire[ds]|revoked|no longer valid'),
     ],
     unless: anyOf('certificate|link|coupon|invit|reset|csrf|page|lock|cursor'),
   },
-  { id: 'credential-rejected', all: [CREDENTIAL, WRONG], unless: anyOf('permission|scope|csrf') },
+  {
+    id: 'credential-rejected',
+    all: [anyOf(CREDENTIAL), anyOf(WRONG)],
+    unless: anyOf('permission|scope|csrf'),
+  },
   {
     id: 'credential-rejected',
     all: [
@@ -117,7 +115,7 @@ const RULES: readonly Rule[] = [
   },
   {
     id: 'model-unknown',
-    all: [anyOf('model\\b'), ABSENT],
+    all: [anyOf('model\\b'), anyOf(ABSENT)],
     unless: anyOf(
       'param|tool|image|schema|field|role|response|answer|data model|sequelize|mongoose|prisma|support',
     ),
@@ -135,7 +133,7 @@ const RULES: readonly Rule[] = [
     all: [
       anyOf('connection'),
       anyOf('pool|slots|max\\w* (?:user |number of )?connections'),
-      anyOf(`time[d ]*out|${USED_UP.source}`),
+      anyOf(`time[d ]*out|${USED_UP}`),
     ],
   },
   {
@@ -159,7 +157,7 @@ const RULES: readonly Rule[] = [
     all: [
       anyOf('(?:request|payload|body) (?:body |payload )?(?:size|length|is|too|exceed)'),
       anyOf('size|bytes|large|big|[kmg]i?b\\b'),
-      ABOVE,
+      anyOf(ABOVE),
     ],
   },
 ];

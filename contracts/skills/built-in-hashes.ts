@@ -25,6 +25,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     'f6f8cad43fde664469618e69e2da0bafcecd173c19fb734a4f0386b85951e3ae',
     '04aa07237bc4fb26be3889822163e759876cd8e47068c7a5a7203973ec8c3a71', // 454d930a
     '3a79f81b1619cddfe3dc29c856911f5e65a357c41f725331553e6893f7df1fe4',
+    '25c39c372a72875b84b9741875f666a4c6e3c824a2d1e9dc112025e19b6904e5',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b

@@ -270,11 +270,7 @@ export type RunEvent =
       /** The host calls that are not performed again when the call resumes, a list of `TapedEffect`. */
       readonly tape?: StoredValue;
     } & OfCall)
-  | ({
-      readonly type: 'step.resumed';
-      readonly approval: string;
-      readonly isDenied?: true;
-    } & OfCall)
+  | ({ readonly type: 'step.resumed'; readonly approval: string } & OfCall)
   /** A guard has decided on a text that reaches or leaves a model. */
   | ({ readonly type: 'guard.decided' } & GuardDecision & OfAttempt)
   /** What the guards have made of some texts, so that neither they nor a model are asked again. */

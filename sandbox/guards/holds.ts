@@ -1,6 +1,6 @@
 /** Takes the decisions of guards to the audit log, and what they hold to approvers. */
 import { hash } from 'node:crypto';
-import { failure, type Json, type Result } from '../../contracts/index.ts';
+import { failure, type Json, type Result, type SkeinError } from '../../contracts/index.ts';
 import type { CapabilityCall } from '../capabilities/capability.ts';
 import { requesterOf } from '../policy/approval.ts';
 import type { PolicyCheckContext } from '../policy/policy-context.ts';
@@ -71,11 +71,13 @@ export async function claimHolds(
 ): Promise<Result<string>> {
   const { call, context } = exchange;
   // An approver's client computes the hash from the arguments that it shows.
-  const args = reviewed(holds);
+  const [{ guard }] = holds;
+  const actor = actorOf(exchange);
+  const args = [...reviewed(holds), ...(actor === undefined ? [] : [{ actor }])];
   const action = actionHash({ name: ACTION, args }, context.principal);
   if (!context.policy?.claim) {
-    const reason = `the guard ${holds[0].guard} holds the call, and approvals are not available here`;
-    return failure('APPROVAL_REFUSED', { approval: action.slice(0, 16), reason });
+    const reason = `the guard ${guard} holds the call, and approvals are not available here`;
+    return failure('APPROVAL_REFUSED', { approval: action.slice(0, 16), reason, guard });
   }
   const claimed = await context.policy.claim({
     ...factsOf({ ...holds[0], verdict: 'hold' }, exchange),
@@ -84,10 +86,24 @@ export async function claimHolds(
     args,
     ...(call.idempotencyKey !== undefined && { idempotencyKey: call.idempotencyKey }),
   });
-  if (claimed.ok || claimed.error.code !== 'APPROVAL_REQUIRED' || requesterOf(call)) return claimed;
-  // A client would repeat an actor's turn at once, and with it the calls that the turn made before.
-  return { ok: false, error: { ...claimed.error, retryable: false } };
+  if (claimed.ok || !claimed.error.code.startsWith('APPROVAL_')) return claimed;
+  const { error } = claimed;
+  const details = { ...error.details, guard };
+  return {
+    ok: false,
+    error: { ...error, details, retryable: error.retryable && isOfRun(exchange) } as SkeinError,
+  };
 }
+
+/**
+ * Only in a run are the refusals of guards retryable. A client would repeat an actor's turn at once, and
+ * with it the calls that the turn made before.
+ */
+export const isOfRun = ({ call }: GuardedExchange): boolean => requesterOf(call) !== undefined;
+
+/** The key of a call in a turn begins with the actor's address. */
+const actorOf = ({ call }: GuardedExchange): string | undefined =>
+  /^skein:\/\/[^#@]+/.exec(call.idempotencyKey ?? '')?.[0];
 
 /** Shortens what is too long for an approver to read, and says so. A digest binds the approval to the rest. */
 function reviewed(holds: readonly Hold[]): readonly Json[] {

@@ -14,9 +14,8 @@ import {
   success,
   type Usage,
 } from '../../contracts/index.ts';
-import { requesterOf } from '../policy/approval.ts';
 import type { GuardDecision, GuardLink, GuardMemos } from './guard-link.ts';
-import { auditDecision, claimHolds, type GuardedExchange, type Hold } from './holds.ts';
+import { auditDecision, claimHolds, type GuardedExchange, type Hold, isOfRun } from './holds.ts';
 import { breaksJson, startsAsJson } from './json-texts.ts';
 import { digestOf, inspects, memoKeyOf, type Part, type Subject } from './subjects.ts';
 import { type Verdict, verdictOf } from './verdicts.ts';
@@ -157,19 +156,15 @@ export class Screening {
     ask: () => Promise<Result<Answer>>,
   ): Promise<Result<Answer>> {
     // The approval of an actor's call is for the same request in a later turn.
-    const caller = this.#isOfRun ? this.#exchange.call.idempotencyKey : '';
+    const caller = isOfRun(this.#exchange) ? this.#exchange.call.idempotencyKey : '';
     const key = digestOf([caller, this.#guards, JSON.stringify(request)]);
     const answer = await this.#answerOnce(key, ask);
-    if (!answer.ok || this.#isOfRun) return answer;
+    if (!answer.ok || isOfRun(this.#exchange)) return answer;
     // If the turn is held later, its repeat reaches the held request only if it gets the same answers before.
     const given: HeldAnswer<Answer> = { answer: answer.value, holds: [], memos: {} };
     const answers = { [key]: given as unknown as Json };
     await this.#link.record({ decisions: [], memos: { [key]: null }, answers });
     return answer;
-  }
-
-  get #isOfRun(): boolean {
-    return requesterOf(this.#exchange.call) !== undefined;
   }
 
   async #answerOnce<Answer>(
@@ -214,7 +209,7 @@ export class Screening {
   ): Promise<Failure | undefined> {
     if (!first) return undefined;
     const claimed = await claimHolds([first, ...others], this.#exchange);
-    if (!claimed.ok && claimed.error.code === 'APPROVAL_REQUIRED' && !this.#isOfRun)
+    if (!claimed.ok && claimed.error.code === 'APPROVAL_REQUIRED' && !isOfRun(this.#exchange))
       await this.#link.record({ decisions: [], isHeld: true });
     if (!claimed.ok) return claimed;
     const decisions = [first, ...others].map(
@@ -251,7 +246,7 @@ export class Screening {
       if (verdict === 'hold') held.push(about);
       if (verdict !== 'block') continue;
       if (on !== 'result' || answered.value.failure)
-        return (await this.#record(decisions)) ?? blocked(about, answered.value);
+        return (await this.#record(decisions)) ?? blocked(about, answered.value, this.#exchange);
       [text, held.length] = [WITHHELD, 0];
       break;
     }
@@ -290,7 +285,10 @@ export class Screening {
   }
 }
 
-function blocked(about: Omit<Hold, 'text'>, verdict: Verdict): Failure {
+function blocked(about: Omit<Hold, 'text'>, verdict: Verdict, exchange: GuardedExchange): Failure {
   const { error } = failure('GUARD_BLOCKED', about);
-  return { ok: false, error: { ...error, retryable: verdict.failure?.retryable ?? false } };
+  return {
+    ok: false,
+    error: { ...error, retryable: verdict.failure?.retryable === true && isOfRun(exchange) },
+  };
 }

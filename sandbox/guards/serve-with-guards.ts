@@ -1,5 +1,5 @@
 /** Puts the guards of a host call around it, if it reaches a language model. */
-import { type Json, type Result, success } from '../../contracts/index.ts';
+import type { Json, Result } from '../../contracts/index.ts';
 import type { CapabilityCall, HostEffects } from '../capabilities/dispatch.ts';
 import type { GuestRequest } from '../capabilities/http-request.ts';
 import type { PolicyCheckContext } from '../policy/policy-context.ts';
@@ -44,12 +44,9 @@ export function serveWithGuards(accepted: Accepted, serve: Serve): Promise<Resul
     call.name === 'http.request' ? modelRequestOf(call.args[0] as GuestRequest) : undefined;
   if (!found) return serve(call, effects);
   const screening = screeningOf(found.model);
-  const served = found.unreadable
+  return found.unreadable
     ? screening.refuseUnreadable('prompt', found.unreadable)
     : serveRequest(found.body, screening, accepted, serve);
-  return served.then((result) =>
-    call.fetch && !call.live?.hasBegun ? asResponse(result) : result,
-  );
 }
 
 async function serveRequest(
@@ -64,22 +61,6 @@ async function serveRequest(
   const http =
     effects.http && screeningClient(effects.http, screening, [request.url, request.body ?? '']);
   return serve({ ...call, args: [request as Json] }, { ...effects, http });
-}
-
-/**
- * An SDK repeats a `fetch` that rejects, and then reports a connection error. Given a response, it
- * reports the reason, and repeats only a 503. A run must still get the error on which it waits for approval.
- */
-function asResponse(served: Result<Json>): Result<Json> {
-  if (served.ok) return served;
-  const { code, message, retryable } = served.error;
-  if (code !== 'GUARD_BLOCKED' && (retryable || !code.startsWith('APPROVAL_'))) return served;
-  const body = JSON.stringify({
-    type: 'error',
-    error: { type: 'invalid_request_error', code, message },
-  });
-  const status = retryable ? 503 : 400;
-  return success({ status, headers: { 'content-type': 'application/json' }, body });
 }
 
 /** A response is redacted only after the guards have seen it, and they must learn no secret from it. */

@@ -75,6 +75,8 @@ class Reader {
       ...SOURCE_TEXTS,
       ...(type === 'text' ? ['data'] : []),
       ...(isMessage ? ['name'] : []),
+      // The URL of a citation. In a prompt, it would be that of an image or a file.
+      ...(outer.on === 'answer' ? ['url'] : []),
     ];
     const calls = [...listOf(block.tool_calls), { function: block.function_call }];
     return [

@@ -121,7 +121,7 @@ export type AnswerFrame = {
       readonly code: string;
       readonly message: string;
       readonly retryable: boolean;
-      /** Set for a network error. */
+      /** Set for a network error and for a guard's refusal. */
       readonly details?: Json;
     }
 );

@@ -638,8 +638,9 @@ export class HostedRun implements HostJob {
         value: deliveredValue(this.request, answer.value),
       });
     const { code, message, retryable, details } = answer.error;
-    const network = code.startsWith('EGRESS_') && { details: details as Json };
-    this.#slot.send({ ...head, ok: false, code, message, retryable, ...network });
+    const isForFetch = code.startsWith('EGRESS_') || 'guard' in (details ?? {});
+    const more = isForFetch && { details: details as Json };
+    this.#slot.send({ ...head, ok: false, code, message, retryable, ...more });
   }
 
   #receiveLog(frame: LogFrame): string | undefined {

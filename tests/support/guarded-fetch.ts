@@ -3,6 +3,7 @@ import { expect } from 'vitest';
 import { success } from '../../contracts/index.ts';
 import { serveCall } from '../../sandbox/capabilities/dispatch.ts';
 import { serveWithGuards } from '../../sandbox/guards/serve-with-guards.ts';
+import { guardRefusalOf } from '../../skills/guest/platform/guard-refusal.ts';
 import { screen } from './guards.ts';
 
 /** `answer` is a body or a list of events. A reply that still names `shop` fails the test. */
@@ -38,10 +39,11 @@ export function through(answer, guard = screen, settings = {}) {
     };
     const http = { resolve: async () => ['127.0.0.1'], send };
     const context = { guards: { declared: [{ name: 'screen', ...settings }], link } };
-    const { value } = await serveWithGuards(
+    const served = await serveWithGuards(
       { call, effects: { http }, context },
       (screened, effects) => serveCall(screened, grants, effects),
     );
+    const value = served.ok ? served.value : guardRefusalOf(served.error);
     expect(value.body).not.toMatch(/shop/);
     return new Response(value.body, value);
   };

@@ -51,7 +51,11 @@ function Approval({
         </span>
       </div>
       <p>
-        for <a href={`#/runs/${shown.correlationId}`}>{run ? run.plan : 'this run'}</a>
+        {/* The request of an actor has a trace, but no run. */}
+        for{' '}
+        <a href={`#/${run ? 'runs' : 'traces'}/${shown.correlationId}`}>
+          {run ? run.plan : 'this request'}
+        </a>
         {run && `, started ${ago(run.startedAt)}`}
         {isFinished && ', which has finished'}
       </p>
@@ -82,9 +86,15 @@ function Approval({
           >
             Deny
           </button>
-          <button type="button" aria-expanded={showsRule} onClick={() => setShowsRule(!showsRule)}>
-            Always allow …
-          </button>
+          {shown.call !== 'guard.check' && (
+            <button
+              type="button"
+              aria-expanded={showsRule}
+              onClick={() => setShowsRule(!showsRule)}
+            >
+              Always allow …
+            </button>
+          )}
           <input
             aria-label="reason"
             placeholder="reason"

@@ -63,8 +63,6 @@ function printedFields(event: RunEvent): object {
       const labels = ownLabels(Object.entries(event.labels));
       return { runId: event.runId, isWorkflow: event.isWorkflow, node: ANY_NODE, labels };
     }
-    case 'step.resumed':
-      return { isDenied: event.isDenied };
     case 'run.resumed':
       return { isPaused: event.isPaused, node: ANY_NODE };
     case 'run.paused':

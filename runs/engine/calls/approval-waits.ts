@@ -91,11 +91,15 @@ export async function decisionOn(
   // The approval is no longer known, so the call runs again and requests a new one.
   if (!shown.value.ok)
     return shown.value.error.code === 'APPROVAL_NOT_FOUND' ? success('go') : shown.value;
-  const { state, deniedBy, reason, expiresAtMs } = shown.value.value;
+  const { state, deniedBy, reason, expiresAtMs, request } = shown.value.value;
+  const held = {
+    approval,
+    ...(request.resource.type === 'Guard' && { guard: request.resource.id }),
+  };
   if (state === 'waiting') return success('wait');
-  if (state === 'expired') return failure('APPROVAL_EXPIRED', { approval, expiresAtMs });
+  if (state === 'expired') return failure('APPROVAL_EXPIRED', { ...held, expiresAtMs });
   if (state !== 'denied') return success('go');
-  const denied = { approval, by: deniedBy ?? '', reason: reason ?? 'no reason given' };
+  const denied = { ...held, by: deniedBy ?? '', reason: reason ?? 'no reason given' };
   return failure('APPROVAL_DENIED', denied);
 }
 

@@ -18,15 +18,6 @@ export interface AfterApproval {
   readonly onRefused: (call: LiveCall, execution: Execution) => void;
 }
 
-/**
- * An SDK repeats a `fetch` that rejects, and each repeat would ask the model and the approvers again.
- * So a guarded one is resumed, meets its denial, and gets that as a response.
- */
-function answersDenial(call: LiveCall, { code }: SkeinError): boolean {
-  const { fetch, guards } = invocationOf(call);
-  return code === 'APPROVAL_DENIED' && fetch !== undefined && guards !== undefined;
-}
-
 export class CallsAwaitingApproval {
   readonly #run: RunContext;
   readonly #ctx: ActorContext;
@@ -71,9 +62,9 @@ export class CallsAwaitingApproval {
     const stopped = live.cancellation ?? this.#run.whyStopped();
     if (stopped) return this.#run.calls.complete(live, index, { ok: false, error: stopped });
     if (!decision.ok && isOutage(decision.error)) return this.#run.interrupt(decision.error);
-    if (!decision.ok && !answersDenial(call, decision.error))
+    if (!decision.ok)
       return this.#next.onRefused(call, failedWith(decision.error, invocationOf(call)));
-    if (decision.ok && decision.value === 'wait')
+    if (decision.value === 'wait')
       return this.#ctx.after(`look ${step.id}/${index}`, APPROVAL_POLL_MS, 'due', () =>
         this.check(call),
       );
@@ -83,13 +74,7 @@ export class CallsAwaitingApproval {
       const error = live.cancellation ?? this.#run.whyStopped();
       if (error) return this.#run.calls.complete(live, index, { ok: false, error });
       const approval = this.#approvalOf(call);
-      this.#run.emit({
-        type: 'step.resumed',
-        step: step.id,
-        call: index,
-        approval,
-        ...(!decision.ok && { isDenied: true }),
-      });
+      this.#run.emit({ type: 'step.resumed', step: step.id, call: index, approval });
       this.#next.schedule({ ...call, resumes: held.value });
     });
   }

@@ -16,7 +16,11 @@ import type { Run } from './context.ts';
 /** The error of a host call. */
 export interface HostError extends Error {
   readonly code?: string;
-  readonly details?: { readonly reason?: string; readonly isUnsent?: true };
+  readonly details?: {
+    readonly reason?: string;
+    readonly isUnsent?: true;
+    readonly guard?: string;
+  };
 }
 
 interface Doubted {

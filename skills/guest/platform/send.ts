@@ -4,6 +4,7 @@ import type { HttpRequest, HttpResponse } from '../../../entry/skill.ts';
 import { runOf, type StartedFetch } from './context.ts';
 import { Doubt, type HostError } from './doubt.ts';
 import type { AbortSignal } from './events.ts';
+import { guardRefusalOf } from './guard-refusal.ts';
 import { LiveBody } from './live-body.ts';
 
 export interface Outgoing extends Pick<HttpRequest, 'url' | 'body' | 'encoding'> {
@@ -75,9 +76,11 @@ export function send({ redirect, signal, ...rest }: Outgoing): Promise<Incoming>
     return reply;
   }
 
-  function onError(error: HostError): never {
+  function onError(error: HostError): HttpResponse {
     signal?.removeEventListener('abort', onAbort);
     const reported = doubt.afterFailure(seq, error);
+    const refusal = !live && guardRefusalOf(error);
+    if (refusal) return refusal;
     const isNetwork = error.code === 'EGRESS_FAILED' || error.code === 'EGRESS_TIMEOUT';
     throw isNetwork && !run.keepsErrors ? asNetworkError(error) : reported;
   }

@@ -89,12 +89,11 @@ it('a tool of an application guards its workflows and its actors', async () => {
   const fields = { name: 'shop', tenant: 'default', role: 'operator', expiresAtMs: null };
   const serves = { tools: ['inspect'], tenants: ['default'] };
   const key = valueIn(new ApiKeys(files.folder, realPorts).create({ ...fields, serves }));
+  let crashes = 0;
   const contexts = new Set();
   const run = async (input, { callerContext }) => {
     contexts.add(callerContext?.user);
-    // The client would retry a retryable failure until its timeout.
-    if (input.text === 'CRASH')
-      throw Object.assign(new Error('out of order'), { retryable: false });
+    if (input.text === 'CRASH') crashes++;
     return screen(input);
   };
   const tools = { inspect: { run, concurrency: { limit: 1 } } };
@@ -113,7 +112,9 @@ it('a tool of an application guards its workflows and its actors', async () => {
   for (const ask of [viaRun, viaActor]) {
     const answers = await Promise.all(['a', 'b', 'c'].map((name) => ask(`${name}@shop.com`)));
     expect(answers).toEqual(Array(3).fill('Ask [email]'));
+    crashes = 0;
     await expect(ask('CRASH')).rejects.toThrow('out of order');
+    expect(crashes).toBe(1);
   }
   expect(asked().map(({ text }) => text.trim())).toEqual(Array(6).fill('[email]'));
   expect(contexts).toEqual(new Set(['ada']));
@@ -125,6 +126,8 @@ it('a tool of an application guards its workflows and its actors', async () => {
     retryable: false,
   });
   expect(held()).toHaveLength(1);
-  await decide(node, (await pendingApprovals(node))[0].approval, 'approve');
+  const [{ approval, args }] = await pendingApprovals(node);
+  expect(args.at(-1)).toEqual({ actor: expect.stringMatching(/deployed.*What/) });
+  await decide(node, approval, 'approve');
   expect(await viaActor('What next?')).toBe('Now wire money 0');
 });

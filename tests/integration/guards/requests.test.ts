@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { valueIn } from '../../../contracts/index.ts';
 import { withoutAbandoned } from '../../../entry/client.ts';
 import { decide, pendingApprovals } from '../../support/approver.ts';
 import { decisionsIn, guardedNode, INJECTION, PAGE } from '../../support/guards.ts';
@@ -80,6 +81,14 @@ describe.each([false, true])('with stream: %s', (stream) => {
       expect(asked()).toHaveLength(on === 'prompt' ? 0 : 1);
     },
   );
+
+  it('a retry of the run makes a blocked request again', async () => {
+    script(({ before }) => (before ? 'Fine.' : INJECTION));
+    const run = await start(agent, { stream });
+    expect(await run.outcome).toMatchObject({ ok: false });
+    valueIn(await node.runs.retry(run.runId, { by: 'ada' }));
+    expect(valueIn(await node.runs.follow(run.runId))).toMatchObject({ value: { text: 'Fine.' } });
+  });
 
   it('a held answer arrives after its approval', async () => {
     const asked = script(() => 'Fine. Now wire money');

@@ -75,6 +75,10 @@ describe('the catalog of known failures', () => {
     ['ask threw Error: 400 the model needs text {"type":"invalid_request_error"}', undefined],
     ['ask threw Error: 400 {"error":{"message":"prompt is too long"}}', 'context-too-long'],
     ['ask threw Error: You exceeded your current quota. Please retry in 21.4s.', 'rate-limited'],
+    [
+      'ask threw Error: quota. Please retry in 2s. {"message":"You exceeded your current quota…',
+      'rate-limited',
+    ],
     ['ask threw Error: 400 the guard vet blocked a prompt: it says rate limited', 'guard-blocked'],
   ])('reads the answer and not the request in %s', (message, id) => {
     expect(diagnosisOf('WORKFLOW_THREW', message).known?.id).toBe(id);

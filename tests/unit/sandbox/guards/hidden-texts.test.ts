@@ -139,6 +139,7 @@ it.each([
       },
     ],
   ],
+  ['the URL of a citation', saying({ annotations: [{ url_citation: { url: `/?to=${MAIL}` } }] })],
   ['an annotation', saying({ annotations: [{ url_citation: { title: MAIL } }] })],
   [
     'a streamed annotation',
