@@ -176,13 +176,23 @@ export class RunSlices {
     const database = this.#parts.database();
     if (database === this.#watched) return;
     this.clear();
-    database.function('run_changed', (startedMs) => {
-      this.#changes.add(Math.floor(Number(startedMs) / CHANGE_MS) * CHANGE_MS);
-      if (this.#changes.size > CHANGES_MAX) this.clear();
-      return null;
-    });
+    database.function('run_changed', RunSlices.#listenerOf(new WeakRef(this)));
     database.exec(TRIGGERS);
     this.#watched = database;
+  }
+
+  /**
+   * SQLite keeps a function alive until its database is closed. A simulated node that crashes closes
+   * nothing, so a strong reference would keep the whole node in memory.
+   */
+  static #listenerOf(reference: WeakRef<RunSlices>): (startedMs: unknown) => null {
+    return (startedMs) => {
+      const slices = reference.deref();
+      if (!slices) return null;
+      slices.#changes.add(Math.floor(Number(startedMs) / CHANGE_MS) * CHANGE_MS);
+      if (slices.#changes.size > CHANGES_MAX) slices.clear();
+      return null;
+    };
   }
 
   #dropChanged(): void {
