@@ -92,13 +92,13 @@ export async function decisionOn(
   if (!shown.value.ok)
     return shown.value.error.code === 'APPROVAL_NOT_FOUND' ? success('go') : shown.value;
   const { state, deniedBy, reason, expiresAtMs, request } = shown.value.value;
+  if (state === 'waiting') return success('wait');
+  if (state !== 'expired' && state !== 'denied') return success('go');
   const held = {
     approval,
     ...(request.resource.type === 'Guard' && { guard: request.resource.id }),
   };
-  if (state === 'waiting') return success('wait');
   if (state === 'expired') return failure('APPROVAL_EXPIRED', { ...held, expiresAtMs });
-  if (state !== 'denied') return success('go');
   const denied = { ...held, by: deniedBy ?? '', reason: reason ?? 'no reason given' };
   return failure('APPROVAL_DENIED', denied);
 }
