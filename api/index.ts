@@ -7,6 +7,7 @@ export { guardDecisionText } from './console/guard-decisions.ts';
 export { shownStateOf, waitOfTimer } from './console/timed-waits.ts';
 export { ControlClient, type ControlRun, type RunAnswer } from './control/client.ts';
 export { callInProcess } from './control/dispatch.ts';
+export { clientWithFallback, type FallbackOptions } from './control/fallback-client.ts';
 export type { NodeSnapshot } from './control/group-queries.ts';
 export { askAll, stoppedNode } from './control/group-queries.ts';
 export {

@@ -49,13 +49,17 @@ import type { WebhookView } from '../api/http/triggers.ts';
 import type { TenantUsage } from '../api/http/usage.ts';
 import type { TracePartView, WholeTraceView } from '../api/http/whole-trace.ts';
 import type { FailingWorkId, RepairResult } from '../contracts/actors/actor-repair.ts';
+import type {
+  ActorTokenOptions,
+  AnyDurableActor,
+  RemoteActorClient,
+} from '../contracts/authoring/actor/index.ts';
 import type { FilterState, JobAction, JobReport, JobResult } from '../contracts/runs/run-jobs.ts';
 import type { StreamEvent } from '../contracts/runs/run-stream.ts';
 import { withoutAbandoned } from '../contracts/runs/stream-reading.ts';
 import type { DeploymentResult, DeploymentVersion } from '../contracts/tenants/deployment.ts';
 import type { PublishedEvent } from '../contracts/tenants/triggers.ts';
 import { canonicalJson } from '../contracts/values/canonical-json.ts';
-import type { ActorTokenOptions, AnyDurableActor, RemoteActorClient } from './actor.ts';
 
 export type {
   ActorDetailView,

@@ -1,6 +1,7 @@
 /** The options of `startNode`. Every default suits a single machine. */
 
 import type { LeaseTerms, VirtualActorsOptions } from '../cluster/index.ts';
+import type { Tools } from '../contracts/authoring/workflow/index.ts';
 import type {
   CapabilityGrants,
   EffectsFile,
@@ -9,7 +10,6 @@ import type {
   Terms,
   WhileAway,
 } from '../contracts/index.ts';
-import type { Tools } from '../entry/workflow.ts';
 import type { KeepSettings, Schedules } from '../runs/index.ts';
 import type { SandboxSettings } from '../sandbox/index.ts';
 import type { Logging, MetricsOptions } from '../telemetry/index.ts';

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { format } from 'node:util';
-import type { PlainHandler } from '../entry/skill.ts';
+import type { PlainHandler } from '../contracts/authoring/skill/index.ts';
 import { realTimers } from '../host/timers.ts';
 import { diagnostics } from './diagnostics.ts';
 import { PlainRun } from './plain/plain-run.ts';

@@ -3,6 +3,7 @@
  * approvals, the audit log and the kill switch apply as they do to a host call.
  */
 
+import type { Tool } from '../../contracts/authoring/workflow/index.ts';
 import {
   type CapabilityGrants,
   type CorrelationId,
@@ -23,7 +24,6 @@ import {
   type TraceContext,
   UnsupportedValueError,
 } from '../../contracts/index.ts';
-import type { Tool } from '../../entry/workflow.ts';
 import { bindContext, contained } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import {

@@ -1,5 +1,5 @@
 /** Applies a tool's `showError` in the tool's own process, so that a run never stores what it hides. `skein/app` loads this module. */
-import type { Tool } from '../../entry/workflow.ts';
+import type { Tool } from '../../contracts/authoring/workflow/index.ts';
 
 const HIDDEN_MESSAGE = 'an internal error occurred';
 

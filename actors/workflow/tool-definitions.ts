@@ -1,7 +1,8 @@
 /** Validates the tools of a program. `skein/app` loads this module, so it must stay light. */
+
+import type { Tool, Tools } from '../../contracts/authoring/workflow/index.ts';
 import { flawOfLimits } from '../../contracts/runs/call-limits.ts';
 import { nearest } from '../../contracts/text/nearest.ts';
-import type { Tool, Tools } from '../../entry/workflow.ts';
 
 /** The pattern of the names of tools. */
 export const TOOL_NAME = /^[A-Za-z_][\w.-]{0,63}$/;

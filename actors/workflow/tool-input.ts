@@ -1,5 +1,5 @@
 /** Applies the input schema of a tool. `skein/app` loads this module, so it must stay light. */
-import type { Tool } from '../../entry/workflow.ts';
+import type { Tool } from '../../contracts/authoring/workflow/index.ts';
 import { shownError } from './shown-error.ts';
 
 type Validation =

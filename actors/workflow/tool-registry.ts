@@ -1,6 +1,7 @@
 /** The functions of the node's own program that workflows may call. */
+
+import type { Tool, Tools } from '../../contracts/authoring/workflow/index.ts';
 import { failure, type Result, type RunId, success } from '../../contracts/index.ts';
-import type { Tool, Tools } from '../../entry/workflow.ts';
 import { checkTools, type ToolSet } from './tool-definitions.ts';
 
 /** Validates tools. Fails with ARGUMENT_INVALID. */

@@ -1,6 +1,6 @@
 /** Connects an application: reaches or starts a node, deploys the workflows and serves the tools. */
 
-import type { Workflow } from '../../entry/workflow.ts';
+import type { Workflow } from '../../contracts/authoring/workflow/index.ts';
 import { Connection } from '../client/connection.ts';
 import { embedNode } from './embedded-node.ts';
 import { publishWithReload } from './hot-reload.ts';

@@ -12,8 +12,8 @@ import type {
   ValueArguments,
   ValueOf,
   WithStartSignal,
-} from '../../entry/types/declarations.ts';
-import type { SendQuery, SendSignal, SendUpdate } from '../../entry/types/senders.ts';
+} from '../../contracts/authoring/declarations.ts';
+import type { SendQuery, SendSignal, SendUpdate } from '../../contracts/authoring/senders.ts';
 import type { MessageOptions, RunHandle, StartOptions } from './run-handle.ts';
 import type { TenantTriggers } from './triggers.ts';
 

@@ -1,7 +1,7 @@
 /** The options of `connect`, and their validation. */
 
+import type { Tools } from '../../contracts/authoring/workflow/index.ts';
 import type { BuildSettings } from '../../contracts/index.ts';
-import type { Tools } from '../../entry/workflow.ts';
 import type { NodeOptions } from '../../runtime/index.ts';
 import { invalidArgument, refuseUnknown } from '../client/http-error.ts';
 import type { AroundTool } from './tools/around-tool.ts';

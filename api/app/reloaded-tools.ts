@@ -1,6 +1,6 @@
 /** Lets a running node call the newest version of each tool after a hot reload. */
 import type { ToolSet } from '../../actors/index.ts';
-import type { Tool, Tools } from '../../entry/workflow.ts';
+import type { Tool, Tools } from '../../contracts/authoring/workflow/index.ts';
 import { toolError } from './tools/execute-tool.ts';
 
 /** Returns a text that is equal for tools which can replace each other without a restart. */

@@ -1,8 +1,8 @@
 /** The types of a connected application. */
 
-import type { AnyDurableActor, RemoteActorClient } from '../../entry/actor.ts';
-import type { DeclaredBy } from '../../entry/types/declarations.ts';
-import type { Workflow } from '../../entry/workflow.ts';
+import type { AnyDurableActor, RemoteActorClient } from '../../contracts/authoring/actor/index.ts';
+import type { DeclaredBy } from '../../contracts/authoring/declarations.ts';
+import type { Workflow } from '../../contracts/authoring/workflow/index.ts';
 import type { TenantUsage } from '../http/usage.ts';
 import type { HandleOf, PublishOf, StartOptionsOf } from './declared-types.ts';
 import type { ListedTenant, TenantAdmin } from './tenant-admin.ts';

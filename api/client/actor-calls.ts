@@ -1,5 +1,5 @@
 /** Calls a method of an actor. All attempts carry one idempotency key, so the actor runs it once. */
-import type { ActorCallOptions } from '../../entry/actor.ts';
+import type { ActorCallOptions } from '../../contracts/authoring/actor/index.ts';
 import { actorRequestBody, unpackValue } from './actor-values.ts';
 import { CallDeadline } from './call-deadline.ts';
 import {

@@ -9,7 +9,7 @@ import type {
   AnyDurableActor,
   EventOf,
   RemoteActorClient,
-} from '../../entry/actor.ts';
+} from '../../contracts/authoring/actor/index.ts';
 import { callActor } from './actor-calls.ts';
 import { actorRequestBody, unpackEvent } from './actor-values.ts';
 import type { ActorAddress, Connection } from './connection.ts';

@@ -1,5 +1,6 @@
 /** Reads a run's stream over HTTP. */
 
+import type { SubscriptionStatus } from '../../contracts/authoring/actor/index.ts';
 import type { StreamEvent } from '../../contracts/runs/run-stream.ts';
 import {
   decodeStreamEvent,
@@ -7,7 +8,6 @@ import {
   STREAM_FROM_RULE,
   type StreamOptions,
 } from '../../contracts/runs/stream-reading.ts';
-import type { SubscriptionStatus } from '../../entry/actor.ts';
 import type { Connection } from './connection.ts';
 import { invalidArgument, refuseUnknown } from './http-error.ts';
 import { RUN_KIND } from './protocol.ts';

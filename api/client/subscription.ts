@@ -1,6 +1,6 @@
 /** Subscribes to the events of an actor or a run, and resumes on any node after the last one that was yielded. */
 
-import type { ActorEventOptions } from '../../entry/actor.ts';
+import type { ActorEventOptions } from '../../contracts/authoring/actor/index.ts';
 import {
   type ActorAddress,
   type Connection,

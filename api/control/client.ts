@@ -20,7 +20,6 @@ import {
 import { currentWorkingDir, processOver, realPorts } from '../../host/index.ts';
 import type { RedeployRequest } from '../../ops/index.ts';
 import type { ExecuteRequest, RunEvent } from '../../runs/index.ts';
-import type { FeatureEntry } from '../../runtime/index.ts';
 import type { RolloutReport, RolloutStep } from '../../supervisor/index.ts';
 import { Channel } from './channel.ts';
 import { ConnectionPool, upgradeConnection } from './connections.ts';
@@ -96,18 +95,28 @@ const STATES: ReadonlyMap<string, SupervisorState> = new Map([
 /** The reason why a node answers in place of its group's supervisor. */
 export type SupervisorState = 'gone' | 'hung';
 
+/** Lets a client keep working while its group's supervisor is unavailable. */
+export interface SupervisorFallback {
+  /** Receives the name of the node to which the client now sends its requests. */
+  readonly onStandIn: (node: string, supervisor: SupervisorState) => void;
+  /** Answers a request for the whole group. Returns undefined if that one node should get it. */
+  readonly answer: (
+    method: string,
+    path: string,
+    body: unknown,
+  ) => Promise<Result<unknown> | undefined>;
+}
+
 /** Supervisors that recently failed a probe, by data directory. */
 const hung = new Map<string, { readonly answer: Result<void>; readonly untilMs: number }>();
 
 /** Sends requests to a running node or group, over its control socket or through its HTTP API. */
 export class ControlClient {
   readonly #dataDir: string;
-  /** For queries of a stopped node, which the client answers itself while a group has no supervisor. */
-  readonly #features: readonly FeatureEntry[] | undefined;
-  readonly #onStandIn: ((node: string, supervisor: SupervisorState) => void) | undefined;
+  readonly #fallback: SupervisorFallback | undefined;
   /** The socket of the process that answered last. */
   #socket: ControlSocket;
-  /** Replaces the socket. */
+  /** If it is set, requests go to this HTTP API instead of the socket. */
   #remote: RemoteApi | undefined;
   #direct: DirectLink | undefined;
   #aliveMs = Number.NEGATIVE_INFINITY;
@@ -119,19 +128,11 @@ export class ControlClient {
   /** The channel for frequent requests, and the path of the socket that it leads to. */
   #channel: { readonly path: string; readonly opened: Promise<Channel | undefined> } | undefined;
 
-  /**
-   * Passing `onStandIn` allows a node to answer while its group's supervisor is unavailable. The
-   * callback receives that node's name.
-   */
-  constructor(
-    dataDir: string,
-    onStandIn?: (node: string, supervisor: SupervisorState) => void,
-    features?: readonly FeatureEntry[],
-  ) {
-    this.#features = features;
+  /** Without a `fallback`, a request to a group fails while its supervisor is unavailable. */
+  constructor(dataDir: string, fallback?: SupervisorFallback) {
     this.#socket = controlSocket(dataDir);
     this.#dataDir = dataDir;
-    this.#onStandIn = onStandIn;
+    this.#fallback = fallback;
   }
 
   /** Returns a client that fails with API_UNREACHABLE where a local one has NODE_UNREACHABLE. */
@@ -169,8 +170,8 @@ export class ControlClient {
 
   /**
    * Like `post`, but shares one connection with other requests, which costs far less. The route must
-   * have no parameters and must not depend on the working directory. The body and the answer must be JSON that
-   * nobody changes, because a node in this process shares them.
+   * have no parameters and must not depend on the working directory. The body and the answer must be JSON and
+   * must not be changed afterwards, because a node in this process uses them without a copy.
    */
   async postFrequent<T>(path: string, body: object): Promise<Result<T>> {
     if (this.#direct) return this.#direct.request(path, body) as Promise<Result<T>>;
@@ -208,14 +209,7 @@ export class ControlClient {
     const alive = await this.#alive();
     if (!alive.ok) return alive;
     if (this.#standIn !== undefined) {
-      const { answerWithoutSupervisor } = await import('./unsupervised-group.ts');
-      const answer = await answerWithoutSupervisor(
-        this.#dataDir,
-        method,
-        path,
-        body && JSON.parse(body),
-        this.#features,
-      );
+      const answer = await this.#fallback?.answer(method, path, body && JSON.parse(body));
       if (answer) return answer as Result<T>;
     }
     let text = '';
@@ -480,7 +474,7 @@ export class ControlClient {
     });
     const name = await Promise.any(alive).catch(() => undefined);
     if (name === undefined) return own;
-    if (!this.#onStandIn)
+    if (!this.#fallback)
       return supervisorState === 'hung'
         ? own
         : this.#unreachable(
@@ -488,7 +482,7 @@ export class ControlClient {
           );
     this.#standIn = name;
     this.#socket = controlSocket(join(this.#dataDir, 'nodes', name));
-    this.#onStandIn(name, supervisorState);
+    this.#fallback.onStandIn(name, supervisorState);
     return success(undefined);
   }
 

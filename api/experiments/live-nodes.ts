@@ -11,6 +11,7 @@ import { realPorts } from '../../host/index.ts';
 import type { GroupStatus } from '../../ops/index.ts';
 import type { NodeStatus } from '../../runtime/index.ts';
 import { ControlClient } from '../control/client.ts';
+import { clientWithFallback } from '../control/fallback-client.ts';
 import { despiteStalls } from './despite-stalls.ts';
 import { FaultRelayClient } from './fault-relay-client.ts';
 import { type RemoteNodes, remoteNodes } from './remote-nodes.ts';
@@ -59,7 +60,7 @@ async function localNodes(
   dataDir: string,
   signal?: AbortSignal,
 ): Promise<Result<Pick<LiveNodes, 'nodes' | 'isGroup'>>> {
-  const client = new ControlClient(dataDir, () => undefined);
+  const client = clientWithFallback(dataDir);
   const statusNow = () => client.get<GroupStatus | NodeStatus>('/v1/status');
   const status = await despiteStalls(statusNow);
   if (!status.ok && status.error.code === 'NODE_UNRESPONSIVE') return status;

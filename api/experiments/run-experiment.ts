@@ -28,7 +28,8 @@ import {
 } from '../../contracts/index.ts';
 import { makeFolder, realPorts } from '../../host/index.ts';
 import type { StandingAlert } from '../../runtime/index.ts';
-import { ControlClient, type ControlRun } from '../control/client.ts';
+import type { ControlRun } from '../control/client.ts';
+import { clientWithFallback } from '../control/fallback-client.ts';
 
 import type { ExperimentRequest, PreparedExperiment } from './prepare-experiment.ts';
 
@@ -92,7 +93,7 @@ export async function runExperiment(options: ExperimentOptions): Promise<{
       find: (runId) => findRun(dataDir, runId, load.expected),
       scenario,
       searchRuns: (filter) =>
-        new ControlClient(dataDir, () => undefined).post('/v1/queries', {
+        clientWithFallback(dataDir).post('/v1/queries', {
           kind: 'runs',
           ...filter,
         }),
@@ -139,7 +140,7 @@ function endOf(outcome: StructuredOutcome, expected?: Json): RunEnd {
 }
 
 async function runOnce(dataDir: string, run: ControlRun, expected?: Json): Promise<RunEnd> {
-  const client = new ControlClient(dataDir, () => undefined);
+  const client = clientWithFallback(dataDir);
   const ended = await client.run(run, () => undefined);
   if (ended.ok) return endOf(ended.value.outcome, expected);
   const { code, message: why } = ended.error;
@@ -150,7 +151,7 @@ async function runOnce(dataDir: string, run: ControlRun, expected?: Json): Promi
 }
 
 async function alertsOn(dataDir: string, nodes: readonly LiveNode[]): Promise<readonly string[]> {
-  const client = new ControlClient(dataDir, () => undefined);
+  const client = clientWithFallback(dataDir);
   const found = await client.get<readonly StandingAlert[]>('/v1/alerts');
   const named = (text: string): string =>
     nodes.reduce((result, { id, name }) => result.replaceAll(id, name), text);
@@ -159,7 +160,7 @@ async function alertsOn(dataDir: string, nodes: readonly LiveNode[]): Promise<re
 
 /** Returns a run's outcome, even if it failed over to another node. */
 async function findRun(dataDir: string, runId: RunId, expected?: Json): Promise<RunEnd> {
-  const client = new ControlClient(dataDir, () => undefined);
+  const client = clientWithFallback(dataDir);
   const found = await within(
     realPorts.timers,
     FIND_MS,

@@ -9,6 +9,7 @@ import type { GroupStatus } from '../../ops/index.ts';
 import { nodeDirsIn, nodeIdIn } from '../../runtime/data-directory/index.ts';
 import { FAULTS_BARRED_FILE, type NamedMember } from '../../runtime/index.ts';
 import { ControlClient } from '../control/client.ts';
+import { clientWithFallback } from '../control/fallback-client.ts';
 import { FaultRelayClient, nodeFoldersIn } from './fault-relay-client.ts';
 
 const RESPONSE_TIMEOUT_MS = 5_000;
@@ -126,7 +127,7 @@ async function stopLocalFaults(
 }
 
 async function resumeFrozenProcesses(dataDir: string): Promise<void> {
-  const client = new ControlClient(dataDir, () => undefined);
+  const client = clientWithFallback(dataDir);
   const status = await client.get<Partial<GroupStatus>>('/v1/status');
   const group = (status.ok && status.value.nodes) || [];
   const pids = [...group.map(({ pid }) => pid), natsPidOf(dataDir)];

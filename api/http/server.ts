@@ -21,6 +21,7 @@ import {
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { ControlClient } from '../control/client.ts';
+import { clientWithFallback } from '../control/fallback-client.ts';
 import type { DirectLink } from '../control/protocol.ts';
 import { type AccessSettings, checkAccessSettings } from './access-settings.ts';
 import type { ApiKeys } from './api-keys.ts';
@@ -112,7 +113,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   const addressOf = valueIn(addressReader(behindProxy, options.trustedProxies));
   const node = options.direct
     ? ControlClient.beside(dataDir, options.direct)
-    : new ControlClient(dataDir, () => undefined);
+    : clientWithFallback(dataDir);
   const records = new TenantCache(node, ports);
   const quotas = new Quotas(dataDir, ports, onTrouble, records);
   const tenants = new GatewayTenants({

@@ -1,6 +1,6 @@
 /** The client of `skein/app` for one tenant and release, on a simulated gateway. */
 
-import type { ActorCallOptions } from '../../entry/actor.ts';
+import type { ActorCallOptions } from '../../contracts/authoring/actor/index.ts';
 import type { AppRequest } from '../app/requests.ts';
 import { AppRuns } from '../app/runs.ts';
 import { newIdempotencyKey } from '../app/start-keys.ts';

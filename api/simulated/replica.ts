@@ -2,8 +2,8 @@
 
 import type { SimulatedTime } from '../../chaos/environment/index.ts';
 import type { NodeProcess } from '../../chaos/index.ts';
+import type { Tool, Tools } from '../../contracts/authoring/workflow/index.ts';
 import type { Random } from '../../contracts/index.ts';
-import type { Tool, Tools } from '../../entry/workflow.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
 import type { AroundTool } from '../app/tools/around-tool.ts';
 import { executeTool } from '../app/tools/execute-tool.ts';

@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import Type, { type Static } from 'typebox';
+import type { HttpRequest, HttpResponse } from '../../contracts/authoring/skill/index.ts';
 import {
   checker,
   DEFAULT_TENANT,
@@ -19,7 +20,6 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { checkManifest } from '../../contracts/schemas.ts';
-import type { HttpRequest, HttpResponse } from '../../entry/skill.ts';
 import { makeFolder, realHttpClient } from '../../host/index.ts';
 import { serveCall } from '../../sandbox/capabilities/dispatch.ts';
 import { SecretStore } from '../../sandbox/index.ts';

@@ -8,7 +8,7 @@ import { addSettings, oneValue, RULES, runLabels, timeSpan, wholeNumber } from '
 import type { GlobalOptions } from '../shared/output.ts';
 import type { PlanOptions } from './plan.ts';
 import type { ForkOptions, ReplayRunOptions } from './replay.ts';
-import type { RunOptions } from './run.ts';
+import type { RunOptions } from './run-options.ts';
 import { addRuns } from './runs-commands.ts';
 import type { SchedulesOptions } from './schedules.ts';
 import type { SimulateOptions } from './simulate.ts';

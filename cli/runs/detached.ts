@@ -21,7 +21,7 @@ import { linesOf, realPorts } from '../../host/index.ts';
 import { printJson, printLine, printNote, reportError } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
-import type { RunOptions } from './run.ts';
+import type { RunOptions } from './run-options.ts';
 
 interface StartedRun {
   readonly runId: RunId;

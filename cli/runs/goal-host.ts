@@ -15,7 +15,8 @@ import { askJournals, askNode, retryWhileBusy } from '../shared/ask-node.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { clientOf } from '../shared/running.ts';
 import { findManifest } from '../skills/describe.ts';
-import { execute, type RunOptions } from './run.ts';
+import { execute } from './run.ts';
+import type { RunOptions } from './run-options.ts';
 
 type Resolver = (name: string) => Promise<Result<SkillManifest>>;
 

@@ -16,7 +16,7 @@ import { readInput } from '../shared/input.ts';
 import { printNote } from '../shared/output.ts';
 import { modelUsageText } from '../shared/usage-text.ts';
 import { confirmProfile } from './plan-consent.ts';
-import type { RunOptions } from './run.ts';
+import type { RunOptions } from './run-options.ts';
 
 /** Fails with an error of the input or of the profile's file, or if the user declines the profile. */
 export async function goalOptionsOf(

@@ -24,7 +24,7 @@ import {
 } from '../shared/output.ts';
 import { goalHostOf } from './goal-host.ts';
 import { goalOptionsOf, printPlanning, printWarnings, textOf } from './goal-options.ts';
-import type { RunOptions } from './run.ts';
+import type { RunOptions } from './run-options.ts';
 
 export interface PlanOptions extends RunOptions {
   /** A model name from the node's configuration. */

@@ -16,7 +16,8 @@ import { printJson, printNote, reportError } from '../shared/output.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { goalHostOf } from './goal-host.ts';
 import { goalOptionsOf, printPlanning, printWarnings, textOf } from './goal-options.ts';
-import { executeAndShow, type RunOptions, whyLocalOnly, whyUnwritable } from './run.ts';
+import { executeAndShow, whyLocalOnly, whyUnwritable } from './run.ts';
+import type { RunOptions } from './run-options.ts';
 
 /** `files` become `input.files`. */
 export async function runGoalCommand(

@@ -15,7 +15,6 @@ import {
   type Result,
   type RunId,
   reasonOf,
-  type Settings,
   type SkeinError,
   type StructuredOutcome,
   skeinError,
@@ -31,47 +30,14 @@ import type { SpanRecord } from '../../telemetry/index.ts';
 import { retryWhileBusy } from '../shared/ask-node.ts';
 import { RULES } from '../shared/flags.ts';
 import { readInput } from '../shared/input.ts';
-import {
-  bold,
-  type GlobalOptions,
-  printJson,
-  printNote,
-  printValue,
-  red,
-  reportError,
-} from '../shared/output.ts';
+import { bold, printJson, printNote, printValue, red, reportError } from '../shared/output.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { clientOf } from '../shared/running.ts';
 import { modelUsageText, usageText } from '../shared/usage-text.ts';
 import { userName } from '../shared/user-name.ts';
 import { progressPrinter } from './progress.ts';
-
-export interface RunOptions extends GlobalOptions, Settings {
-  readonly input?: string;
-  readonly out?: string;
-  /** Prints only the result or the error. */
-  readonly quiet?: boolean;
-  /** Skips the confirmation prompts. */
-  readonly yes?: boolean;
-  readonly profile?: string;
-  /** A goal to plan and run, instead of a target. */
-  readonly goal?: string;
-  readonly label?: Readonly<Record<string, string>>;
-  /** Starts the run without waiting for it. */
-  readonly detach?: boolean;
-  readonly tenant?: string;
-  readonly idempotencyKey?: string;
-  /** In milliseconds. */
-  readonly startWithin?: number;
-  /** A business key, and a signal for the run that has it. */
-  readonly key?: string;
-  readonly signal?: string;
-  readonly signalValue?: string;
-  /** A file with one input per line, each of which starts a run. */
-  readonly each?: string;
-  /** Uses a temporary node even if the data directory belongs to a group. */
-  readonly local?: boolean;
-}
+import type { Answer, RunOptions } from './run-options.ts';
+import { waitText } from './wait-text.ts';
 
 export async function runCommand(
   target: string,
@@ -262,9 +228,6 @@ export function withSkillGrants(request: ControlRun, skill: string, grants: obje
   };
 }
 
-/** `spans` is set if a temporary node executed the run. */
-export type Answer = RunAnswer & { readonly spans?: readonly SpanRecord[] };
-
 /** Executes the run on the running node, or on a temporary one. */
 export async function execute(
   request: ControlRun,
@@ -411,7 +374,7 @@ function noteWhenStalled(
     const found = isQuiet ? await client.post<RunReport>('/v1/queries', query) : undefined;
     const wait = found?.ok && found.value.waits.find(({ kind }) => kind === 'nats');
     if (over.signal.aborted) return;
-    if (wait) printNote(`${runId} is waiting ${(await import('./runs.ts')).waitText(wait)}`);
+    if (wait) printNote(`${runId} is waiting ${waitText(wait)}`);
     else realPorts.timers.after(QUIET_MS, () => void check(at));
   };
   realPorts.timers.after(QUIET_MS, () => void check(position().at));

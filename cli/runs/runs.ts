@@ -4,8 +4,6 @@ import { guardDecisionText } from '../../api/console/guard-decisions.ts';
 import {
   CALLER_ID_LABEL,
   cursorAfter,
-  describeCallWait,
-  describeEventFilter,
   diagnosisOf,
   failure,
   nearest,
@@ -39,6 +37,7 @@ import { type SelectionOptions, selectionOf } from './run-selection.ts';
 import { CLEANING_UP, outcomeText, type ShownState } from './run-states.ts';
 import { commandLines, sourceLines, workflowFields } from './show-workflow.ts';
 import { signalCommandLine } from './signal-hint.ts';
+import { gateOf, waitText } from './wait-text.ts';
 
 export interface RunsOptions extends SelectionOptions {
   readonly cursor?: string;
@@ -332,41 +331,6 @@ function reportLines(report: RunReport): readonly string[] {
     ...table(usageRows(report), { widths: [9] }),
     ...nextLines(report),
   ];
-}
-
-/** Returns the flow control option that a wait stands for, if any. */
-const gateOf = (wait: RunReport['waits'][number]): string | undefined =>
-  wait.kind === 'signal'
-    ? /^skein\/(debounce|concurrency|rateLimit)$/.exec(wait.name)?.[1]
-    : undefined;
-
-/** Completes the phrase "waiting …". `signals` are those that have already arrived. */
-export function waitText(
-  wait: RunReport['waits'][number],
-  signals: readonly string[] = [],
-): string {
-  if (wait.kind === 'nats')
-    return 'for NATS, which is unavailable; calls with side effects start when it is back';
-  if (wait.kind === 'peer')
-    return `for peer ${wait.peer} since ${shortTime(wait.sinceMs)}: ${printable(wait.reason)}`;
-  if (wait.kind === 'signal' && signals.includes(wait.name))
-    return `to process signal ${printable(wait.name)}, which has arrived`;
-  const gate = gateOf(wait);
-  if (gate) return `for its turn under the option ${gate} (signal skein/${gate})`;
-  if (wait.kind === 'child') return `for child run ${wait.run}`;
-  const until = wait.untilMs === null ? '' : ` until ${shortTime(wait.untilMs)}`;
-  if (wait.kind === 'tool' && wait.untilMs === null)
-    return describeCallWait(wait.name, wait.reason);
-  if (wait.kind === 'tool') return `for the unknown tool ${wait.name}${until}`;
-  if (wait.kind === 'time' && wait.outage === 'TOOL_MISSING')
-    return `for a version of the actor that can serve its call (TOOL_MISSING); it retries at ${shortTime(wait.untilMs)}`;
-  if (wait.kind === 'time' && wait.outage)
-    return `for an outage to end (${wait.outage}); it retries at ${shortTime(wait.untilMs)}`;
-  if (wait.kind === 'time') return until.trim();
-  if (wait.kind === 'event') return `for event ${printable(describeEventFilter(wait))}${until}`;
-  const what =
-    wait.kind === 'signal' ? `signal ${printable(wait.name)}` : `approval ${wait.approval}`;
-  return `for ${what}${until}`;
 }
 
 const USAGE = [

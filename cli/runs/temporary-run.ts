@@ -4,7 +4,7 @@ import { counted, type Result, success } from '../../contracts/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import { printNote } from '../shared/output.ts';
 import { startTemporaryNode } from '../shared/temporary-node.ts';
-import type { Answer, RunOptions } from './run.ts';
+import type { Answer, RunOptions } from './run-options.ts';
 
 export async function runOnTemporaryNode(
   request: ControlRun,

@@ -6,22 +6,10 @@ import { ControlClient } from '../../api/control/client.ts';
 import { type Result, sleep, within } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { JournalQuery, QueryAnswers } from '../../runtime/index.ts';
+import type { NodeRequest } from './node-request.ts';
 import { printNote } from './output.ts';
 import { remoteOf } from './remote.ts';
 import { clientOf, nodesOf } from './running.ts';
-
-export interface NodeRequest {
-  readonly path: string;
-  /** The POST body. A request without one is a GET. */
-  readonly body?: object;
-  /** The request is read-only, so it must not create a data directory. */
-  readonly isReadOnly?: boolean;
-  /**
-   * The request concerns cluster-wide state. A standalone node would answer from empty state and
-   * store changes that no other node sees.
-   */
-  readonly isClusterWide?: boolean;
-}
 
 const BUSY_MS = 60_000;
 const RETRY_MS = 250;

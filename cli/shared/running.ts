@@ -1,6 +1,7 @@
 /** Finds out from its control socket whether a node or a group is running on a data directory. */
 import { join } from 'node:path';
 import { ControlClient } from '../../api/control/client.ts';
+import { clientWithFallback, type FallbackOptions } from '../../api/control/fallback-client.ts';
 import { membersSeenBy, nodeNames, renameNodes } from '../../api/control/members.ts';
 import type { SkeinError } from '../../contracts/index.ts';
 import { NODE_FEATURES } from '../../features/index.ts';
@@ -38,12 +39,13 @@ interface GroupAnswer {
 /** Returns a client for the command's URL if it has one, or else for a data directory. */
 export function controlOf(
   dataDir: string,
-  onStandIn?: ConstructorParameters<typeof ControlClient>[1],
+  onStandIn?: FallbackOptions['onStandIn'],
 ): ControlClient {
   const remote = remoteOf();
-  return remote
-    ? ControlClient.through(remote)
-    : new ControlClient(dataDir, onStandIn, NODE_FEATURES);
+  if (remote) return ControlClient.through(remote);
+  return onStandIn
+    ? clientWithFallback(dataDir, { onStandIn, features: NODE_FEATURES })
+    : new ControlClient(dataDir);
 }
 
 /**

@@ -18,9 +18,9 @@ import { operatingSystem } from '../../host/index.ts';
 import { type LastStart, nodeDirsIn, readLastStart } from '../../runtime/data-directory/index.ts';
 import type { JournalQuery, QueryAnswers, SkeinNode } from '../../runtime/index.ts';
 import { describePortableLevel, POLICY_FILE } from '../../sandbox/index.ts';
-import type { NodeRequest } from './ask-node.ts';
 import { settingsAmong } from './flags.ts';
 import { type LocalNodeOptions, startLocalNode } from './local-node.ts';
+import type { NodeRequest } from './node-request.ts';
 import { printNote } from './output.ts';
 
 export interface TemporaryNodeOptions extends Settings {

@@ -6,7 +6,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ControlClient } from '../../api/control/client.ts';
+import { clientWithFallback } from '../../api/control/fallback-client.ts';
 import type { ExperimentReport } from '../../chaos/index.ts';
 import { failure, type ProcessHandle, reasonOf, sleep, within } from '../../contracts/index.ts';
 import {
@@ -226,7 +226,7 @@ class Drill {
   async #waitForAlert(sinceMs: number): Promise<number | null> {
     const { alert } = this.#runbook;
     const data = join(this.#folder, DATA);
-    const client = new ControlClient(data, () => undefined);
+    const client = clientWithFallback(data);
     const seen = new Set<string>();
     this.#log(`waiting for the alert: ${alert}`);
     while (this.#nowMs() - sinceMs < ALERT_TIMEOUT_MS && !this.#stop.signal.aborted) {

@@ -1,4 +1,6 @@
 /** Executes the guards of code under test as the functions that the test gives. */
+
+import type { Untyped } from '../../contracts/authoring/workflow/calls.ts';
 import {
   type ActiveGuard,
   failure,
@@ -10,7 +12,6 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { CallGuards } from '../../sandbox/index.ts';
-import type { Untyped } from '../types/workflow-calls.ts';
 
 /** The guards of code under test, by the names under which it declares them. */
 export type FakeGuards = Readonly<

@@ -1,6 +1,7 @@
 /** Fake secrets, notification channels, models and virtual actors. */
+
+import type { CompletionResponse } from '../../contracts/authoring/skill/index.ts';
 import { failure, type Json, type Result, success } from '../../contracts/index.ts';
-import type { CompletionResponse } from '../../entry/skill.ts';
 import type { ActorCall, Completion, Embedding, HostEffects, Note } from '../../sandbox/index.ts';
 import { requireArgument } from './expectation.ts';
 

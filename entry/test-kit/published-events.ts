@@ -1,6 +1,7 @@
 /** The type of the events of an actor under test. */
+
+import type { EventOf } from '../../contracts/authoring/actor/index.ts';
 import type { ActorEvent } from '../../contracts/index.ts';
-import type { EventOf } from '../actor.ts';
 
 /** It must come first in an intersection, because the methods of an array have the signatures of the first. */
 export interface PublishedEvents<Actor> {

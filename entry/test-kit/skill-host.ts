@@ -3,8 +3,9 @@
  * real: grants, call and log limits, the effect log and the watchdog. Host call results are
  * delivered one at a time, each when the skill is idle, because replay depends on that order.
  */
+
+import type { PlainHandler, SkillContext } from '../../contracts/authoring/skill/index.ts';
 import type { SandboxExit } from '../../contracts/index.ts';
-import type { PlainHandler, SkillContext } from '../../entry/skill.ts';
 import { realTimers } from '../../host/index.ts';
 import {
   type AnswerFrame,

@@ -28,6 +28,15 @@ import {
   withReminder,
 } from '../../cluster/index.ts';
 import {
+  type ActorClient,
+  type ActorConnection,
+  type AnyDurableActor,
+  defineDurableActor,
+  type EventOf,
+  type IdentityOf,
+  type TransientEventOf,
+} from '../../contracts/authoring/actor/index.ts';
+import {
   ACTOR_ERASED,
   type ActorEvent,
   assertKnownOptions,
@@ -50,15 +59,6 @@ import {
   valueIn,
 } from '../../contracts/index.ts';
 import { GrantSchema, grantsFrom } from '../../contracts/schemas.ts';
-import {
-  type ActorClient,
-  type ActorConnection,
-  type AnyDurableActor,
-  defineDurableActor,
-  type EventOf,
-  type IdentityOf,
-  type TransientEventOf,
-} from '../../entry/actor.ts';
 import { compileActorTurn, effectiveGrants, keyValueSpace } from '../../sandbox/index.ts';
 import { manifestOfActor } from '../../skills/index.ts';
 import { requireArgument } from './expectation.ts';

@@ -1,5 +1,5 @@
 /** Describes a tool with JSON Schemas. `skein/app` loads this module, so it must stay light. */
-import type { StandardSchema } from '../../entry/actor.ts';
+import type { StandardSchema } from '../../contracts/authoring/actor/index.ts';
 
 /** What code needs to know in order to call a tool. */
 export interface ToolDescription {

@@ -1,5 +1,6 @@
 /** Calls a tool as a guard. The tool's access rules and limits, the policy and the kill switch apply as to any call of it. */
 import { type LocalCall, resultOfToolReply, timedOut, toolRequestOf } from '../../actors/index.ts';
+import type { Tool } from '../../contracts/authoring/workflow/index.ts';
 import {
   DEFAULT_TENANT,
   encodeValue,
@@ -13,7 +14,6 @@ import {
   success,
   within,
 } from '../../contracts/index.ts';
-import type { Tool } from '../../entry/workflow.ts';
 import type { Permit } from '../limits/call-limiter.ts';
 import { type Dependency, outcomeOfTool } from '../limits/dependency.ts';
 import type { ConnectedTools } from '../tools/connected-tools.ts';

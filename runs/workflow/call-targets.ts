@@ -7,6 +7,7 @@ import {
   type LocalCall,
   resourcesOf,
 } from '../../actors/index.ts';
+import type { Tool } from '../../contracts/authoring/workflow/index.ts';
 import {
   type CodeInput,
   DEFAULT_TENANT,
@@ -31,7 +32,6 @@ import {
   withSortedKeys,
 } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
-import type { Tool } from '../../entry/workflow.ts';
 import { encodedBytesOf, timeoutMsOf } from '../../sandbox/index.ts';
 import type { Attempt } from '../engine/calls/attempt.ts';
 import { taskOf, withNonce } from '../engine/calls/call-identity.ts';

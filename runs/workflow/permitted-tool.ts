@@ -1,6 +1,7 @@
 /** Ties the permit of an embedded tool's attempt to the execution of its function. */
+
+import type { Tool } from '../../contracts/authoring/workflow/index.ts';
 import { type Json, type Result, type Timers, within } from '../../contracts/index.ts';
-import type { Tool } from '../../entry/workflow.ts';
 import type { Permit } from '../limits/call-limiter.ts';
 import { outcomeOfTool } from '../limits/dependency.ts';
 

@@ -1,7 +1,7 @@
 /** The points at which a running node calls into its features. */
 import type { DelegationGuard, ModelCost, WorkerDelegation } from '../../actors/index.ts';
+import type { FoundPassage, Passage, PassageQuery } from '../../contracts/authoring/skill/index.ts';
 import type { ByteStream, Json, Result, TenantId } from '../../contracts/index.ts';
-import type { FoundPassage, Passage, PassageQuery } from '../../entry/skill.ts';
 import type { RemoteSteps } from '../../runs/index.ts';
 import type { MemoryOwner, Models } from '../../sandbox/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';

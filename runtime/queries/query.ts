@@ -1,5 +1,6 @@
 /** The queries that `node.query` accepts, and the type of each answer. */
 import type { ModelCost } from '../../actors/index.ts';
+import type { FoundPassage } from '../../contracts/authoring/skill/index.ts';
 import type {
   Json,
   ResourceLimits,
@@ -7,7 +8,6 @@ import type {
   StructuredOutcome,
   TenantId,
 } from '../../contracts/index.ts';
-import type { FoundPassage } from '../../entry/skill.ts';
 import type {
   BudgetReport,
   ExecuteRequest,

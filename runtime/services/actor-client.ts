@@ -1,6 +1,12 @@
 /** The typed client of a durable actor, for the program that embeds the node. */
 
 import { type ActorMessage, packArguments, readActorMessage } from '../../actors/index.ts';
+import type {
+  ActorCallOptions,
+  ActorClient,
+  ActorEventOptions,
+  AnyDurableActor,
+} from '../../contracts/authoring/actor/index.ts';
 import {
   activeTrace,
   assertKnownOptions,
@@ -12,12 +18,6 @@ import {
   unpackValue,
   valueIn,
 } from '../../contracts/index.ts';
-import type {
-  ActorCallOptions,
-  ActorClient,
-  ActorEventOptions,
-  AnyDurableActor,
-} from '../../entry/actor.ts';
 import { returnable } from '../../host/index.ts';
 import type { ActorLocator } from './actor-locator.ts';
 

@@ -1,5 +1,6 @@
 /** The options and the outcome of `node.runCode`. */
 import Type from 'typebox';
+import type { Tools } from '../../contracts/authoring/workflow/index.ts';
 import {
   type CodeBudget,
   type CodeLimits,
@@ -13,7 +14,6 @@ import {
   unknownOption,
 } from '../../contracts/index.ts';
 import { CodeBudgetSchema, CodeLimitsSchema, GrantSchema } from '../../contracts/schemas.ts';
-import type { Tools } from '../../entry/workflow.ts';
 import type { CodeResult, TypeCheckMode } from '../../runs/code/index.ts';
 import type { ExecuteRequest, RunEvent } from '../../runs/index.ts';
 

@@ -40,6 +40,11 @@ import {
   type VirtualActors,
 } from '../../cluster/index.ts';
 import {
+  type ActorClient,
+  type AnyDurableActor,
+  defineDurableActor,
+} from '../../contracts/authoring/actor/index.ts';
+import {
   assertKnownOptions,
   type CorrelationId,
   causedBy,
@@ -62,7 +67,6 @@ import {
   withDetails,
 } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
-import { type ActorClient, type AnyDurableActor, defineDurableActor } from '../../entry/actor.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import { refuseBeforeUpgrade } from '../../runs/index.ts';
 import { manifestOfActor, packageOf, type SkillRegistry } from '../../skills/index.ts';

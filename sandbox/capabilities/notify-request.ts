@@ -1,7 +1,11 @@
 /** Validates the argument of `ctx.notify.send`. */
 import Type from 'typebox';
+import type {
+  MailAddresses,
+  MailAttachment,
+  NotifyRequest,
+} from '../../contracts/authoring/skill/index.ts';
 import { checker, closed, type Json, LIMITS } from '../../contracts/index.ts';
-import type { MailAddresses, MailAttachment, NotifyRequest } from '../../entry/skill.ts';
 import { isWrappedBase64 } from '../base64.ts';
 import { printable } from '../printable.ts';
 import { parseMailbox } from '../services/mail-address.ts';

@@ -3,8 +3,8 @@
  * the operator has configured. A mail can also have recipients, HTML and attachments.
  */
 import { hash } from 'node:crypto';
+import type { MailAttachment, NotifyRequest } from '../../contracts/authoring/skill/index.ts';
 import { type Json, LIMITS } from '../../contracts/index.ts';
-import type { MailAttachment, NotifyRequest } from '../../entry/skill.ts';
 import { refusePlaceholder } from '../secrets/placeholders.ts';
 import { comparable, domainOf, parseMailbox } from '../services/mail-address.ts';
 import { bytesOf, type Note } from '../services/note.ts';

@@ -1,6 +1,7 @@
 /** Finds the texts in a request to `ctx.llm.complete` and in its answer. */
+
+import type { CompletionResponse, ToolCall } from '../../contracts/authoring/skill/index.ts';
 import { parseKeepingDigits } from '../../contracts/index.ts';
-import type { CompletionResponse, ToolCall } from '../../entry/skill.ts';
 import type { Completion } from '../services/models.ts';
 import { partsOfFormat, partsOfTools } from './definition-parts.ts';
 import { fieldsOf } from './fields.ts';

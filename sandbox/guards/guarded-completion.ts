@@ -1,6 +1,7 @@
 /** Applies guards to `ctx.llm.complete`. */
+
+import type { CompletionResponse } from '../../contracts/authoring/skill/index.ts';
 import { type Failure, failure, type Json, type Result, success } from '../../contracts/index.ts';
-import type { CompletionResponse } from '../../entry/skill.ts';
 import type { Completion, Models } from '../services/models.ts';
 import { partsOfAnswer, partsOfRequest } from './completion-parts.ts';
 import { fieldsOf } from './fields.ts';

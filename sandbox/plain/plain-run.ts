@@ -3,8 +3,8 @@
  * sandbox, in the caller's realm.
  */
 
+import type { PlainHandler } from '../../contracts/authoring/skill/index.ts';
 import type { Timers } from '../../contracts/index.ts';
-import type { PlainHandler } from '../../entry/skill.ts';
 import { diagnostics } from '../diagnostics.ts';
 import type { AnswerFrame, Ending, HostFrame, RunFrame } from '../protocol/frames.ts';
 import { judgeInput, judgeOutput } from '../run/validate-io.ts';

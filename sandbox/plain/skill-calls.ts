@@ -5,8 +5,13 @@
  */
 
 import { compileFunction } from 'node:vm';
+import type {
+  HttpResponse,
+  PlainContext,
+  SkillContext,
+  SkillLog,
+} from '../../contracts/authoring/skill/index.ts';
 import type { FetchHint, Json, ResponsePart, TokenBucket } from '../../contracts/index.ts';
-import type { HttpResponse, PlainContext, SkillContext, SkillLog } from '../../entry/skill.ts';
 import { CALLS, type CallName, type CapabilityName, WAIT } from '../capabilities/call-table.ts';
 import { type NextRequest, withBodyOf } from '../capabilities/redirects.ts';
 import { diagnostics, isInstance } from '../diagnostics.ts';

@@ -1,8 +1,8 @@
 /** Builds the mail for a note, within its channel's allow-list. */
 import { hash } from 'node:crypto';
 import type { SendMailOptions } from 'nodemailer';
+import type { MailAttachment } from '../../contracts/authoring/skill/index.ts';
 import { failure, type NotifyChannel, type Result, success } from '../../contracts/index.ts';
-import type { MailAttachment } from '../../entry/skill.ts';
 import { type Mailbox, matchesPattern, parseMailbox } from './mail-address.ts';
 import { bytesOf, type Note } from './note.ts';
 

@@ -1,6 +1,7 @@
 /** The interface through which the `llm` capability reaches language models. The `ai` feature implements it. */
+
+import type { CompletionRequest } from '../../contracts/authoring/skill/index.ts';
 import type { Json, LlmModel, Result, TenantId, TraceHeaders } from '../../contracts/index.ts';
-import type { CompletionRequest } from '../../entry/skill.ts';
 
 /** The origin of a request to a model. */
 interface ModelCaller {

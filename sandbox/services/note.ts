@@ -1,6 +1,7 @@
 /** The interface through which the `notify` capability reaches its channels. */
+
+import type { MailAttachment } from '../../contracts/authoring/skill/index.ts';
 import type { Json, Result, TenantId, TraceHeaders } from '../../contracts/index.ts';
-import type { MailAttachment } from '../../entry/skill.ts';
 
 export const bytesOf = ({ text, data = '' }: MailAttachment): Buffer =>
   text === undefined ? Buffer.from(data, 'base64') : Buffer.from(text);

@@ -39,7 +39,7 @@ export async function builtIn(name: string): Promise<string> {
   const own = ['package.json', 'skills/built-in/prebuild.ts', 'skills/bundler/platform.ts'];
   const workflows = [
     'skills/guest/workflow/*',
-    'entry/workflow.ts',
+    'contracts/authoring/workflow/index.ts',
     'contracts/*/{causes,credentials,declaration-problem,plain-json,rich-values,thrown-values,timestamp,trimmed-value}.ts',
   ];
   const bundled = [

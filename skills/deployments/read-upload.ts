@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import Type, { type Static } from 'typebox';
+import type { AnyDurableActor } from '../../contracts/authoring/actor/index.ts';
 import {
   type BuiltDeployment,
   checker,
@@ -18,7 +19,6 @@ import {
   type SourceFiles,
   success,
 } from '../../contracts/index.ts';
-import type { AnyDurableActor } from '../../entry/actor.ts';
 import { report } from '../packages/actor-file.ts';
 import { manifestOfActor } from '../packages/actor-manifest.ts';
 import { packageOf } from '../packages/content-hash.ts';

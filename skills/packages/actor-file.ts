@@ -5,6 +5,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
+import type { AnyDurableActor } from '../../contracts/authoring/actor/index.ts';
+import type { Workflow } from '../../contracts/authoring/workflow/index.ts';
 import {
   failure,
   type Json,
@@ -14,8 +16,6 @@ import {
   type SkillManifest,
   success,
 } from '../../contracts/index.ts';
-import type { AnyDurableActor } from '../../entry/actor.ts';
-import type { Workflow } from '../../entry/workflow.ts';
 import { packageFile, readBounded } from '../../host/index.ts';
 import { type Bundle, bundleSkill, NO_DEFAULT_EXPORT } from '../bundler/bundle.ts';
 import { ImportBoundary } from '../bundler/importable-paths.ts';
@@ -118,7 +118,7 @@ export async function bundleActorFile(
 
 /** Returns the text of `skein/actor`, which is TypeScript in a checkout. */
 export function actorModule(): Promise<string> {
-  const source = packageFile('entry/actor.ts');
+  const source = packageFile('contracts/authoring/actor/index.ts');
   return readFile(existsSync(source) ? source : packageFile('dist/actor.js'), 'utf8');
 }
 

@@ -1,5 +1,6 @@
 /** Derives the manifest of an actor that `defineDurableActor` defines. */
 
+import type { AnyDurableActor } from '../../contracts/authoring/actor/index.ts';
 import {
   failure,
   plainCopy,
@@ -8,7 +9,6 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { checkManifest } from '../../contracts/schemas.ts';
-import type { AnyDurableActor } from '../../entry/actor.ts';
 
 /** The fields of a definition that its manifest is made of. */
 export const MANIFEST_FIELDS = [

@@ -1,6 +1,7 @@
 /** Derives the manifest and the entry module of a workflow's package. */
 import { isDeepStrictEqual } from 'node:util';
 import Type from 'typebox';
+import type { Workflow } from '../../contracts/authoring/workflow/index.ts';
 import {
   CURRENT_BEHAVIOUR,
   checker,
@@ -12,7 +13,6 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { checkManifest } from '../../contracts/schemas.ts';
-import type { Workflow } from '../../entry/workflow.ts';
 
 /** A call of a relative path, as esbuild prints it. */
 const PATH_CALL = /\.(?:call|child|runs\s*\.start)\(\s*["`](\.\.?\/[^"`$\n]+)["`]\s*[,)]/g;

@@ -1,6 +1,6 @@
 /** Wraps every tool of an application in its hook. */
 import { TOOL_FIELDS, type ToolSet } from '../../../actors/workflow/tool-definitions.ts';
-import type { Tool, ToolContext } from '../../../entry/workflow.ts';
+import type { Tool, ToolContext } from '../../../contracts/authoring/workflow/index.ts';
 
 /** One attempt of a call, as `aroundTool` sees it. */
 export interface ToolAttempt {

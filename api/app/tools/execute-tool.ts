@@ -2,6 +2,7 @@
 
 import { shownError } from '../../../actors/workflow/shown-error.ts';
 import { validateInput } from '../../../actors/workflow/tool-input.ts';
+import type { Tool, ToolContext } from '../../../contracts/authoring/workflow/index.ts';
 import { encodeThrown } from '../../../contracts/errors/thrown-values.ts';
 import { stackIn, toolStackOf } from '../../../contracts/errors/tool-stack.ts';
 import type { Json } from '../../../contracts/index.ts';
@@ -12,7 +13,6 @@ import {
   UnsupportedValueError,
   VALUE_TAG,
 } from '../../../contracts/values/rich-values.ts';
-import type { Tool, ToolContext } from '../../../entry/workflow.ts';
 import type { AppError } from './app-error.ts';
 import type { CallControls } from './served-call.ts';
 

@@ -2,6 +2,7 @@
 
 import { hostname } from 'node:os';
 import { checkTools, type ToolSet } from '../../../actors/workflow/tool-definitions.ts';
+import type { Tool, Tools } from '../../../contracts/authoring/workflow/index.ts';
 import { limitsIn } from '../../../contracts/runs/call-limits.ts';
 import {
   type ServedTool,
@@ -9,7 +10,6 @@ import {
   type ToolRequest,
 } from '../../../contracts/runs/tool-protocol.ts';
 import { inTraceOf } from '../../../contracts/tracing/active-trace.ts';
-import type { Tool, Tools } from '../../../entry/workflow.ts';
 import { inEmptyContext } from '../../../host/async-context.ts';
 import { hasProxy } from '../../../host/proxy-route.ts';
 import { ProxyError } from '../../../host/proxy-settings.ts';

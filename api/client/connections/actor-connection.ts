@@ -3,7 +3,7 @@ import type {
   ActorCallOptions,
   ActorConnectOptions,
   ActorEventOptions,
-} from '../../../entry/actor.ts';
+} from '../../../contracts/authoring/actor/index.ts';
 import { actorRequestBody } from '../actor-values.ts';
 import type { ActorAddress } from '../connection.ts';
 import { invalidArgument, refuseUnknown, SkeinHttpError } from '../http-error.ts';

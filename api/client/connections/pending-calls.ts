@@ -2,7 +2,7 @@
  * The calls of one connection that have no answer yet. The gateway serves them in order. Each has an idempotency key, so
  * after a lost socket they are all sent again, in that order.
  */
-import type { ActorCallOptions } from '../../../entry/actor.ts';
+import type { ActorCallOptions } from '../../../contracts/authoring/actor/index.ts';
 import { DEFAULT_TIMEOUT_MS, GENERATED_KEY, noReply, readTimeout } from '../actor-calls.ts';
 import { actorRequestBody, unpackValue } from '../actor-values.ts';
 import type { ActorAddress } from '../connection.ts';

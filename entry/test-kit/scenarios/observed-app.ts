@@ -1,8 +1,11 @@
 /** Gives the scenario's code its `app`, which writes to the timeline and applies the faults of messages. */
 
 import type { MessageFault } from '../../../chaos/index.ts';
+import type {
+  AnyDurableActor,
+  RemoteActorClient,
+} from '../../../contracts/authoring/actor/index.ts';
 import { type FaultScope, isInScope, sleep } from '../../../contracts/index.ts';
-import type { AnyDurableActor, RemoteActorClient } from '../../actor.ts';
 import type { RunHandle } from '../../app.ts';
 import { requireArgument } from '../expectation.ts';
 import { subscribersIn } from './releases.ts';

@@ -1,7 +1,8 @@
 /** Checks what a scenario file declares, so that a mistake is reported before anything runs. */
+
+import type { Workflow } from '../../../contracts/authoring/workflow/index.ts';
 import { assertKnownOptions, knownOptions } from '../../../contracts/index.ts';
 import { millisecondsOf } from '../../../skills/guest/workflow/durations.ts';
-import type { Workflow } from '../../workflow.ts';
 import { requireArgument } from '../expectation.ts';
 import type { Invariant, Scenario, ScenarioCode } from './types.ts';
 

@@ -1,8 +1,8 @@
 /** What a scenario runs on: simulated nodes or a live cluster. */
 
+import type { Tools } from '../../../contracts/authoring/workflow/index.ts';
 import type { Clock, DeploymentImpact, Random, Timers } from '../../../contracts/index.ts';
 import type { App, AroundTool, RunHandle } from '../../app.ts';
-import type { Tools } from '../../workflow.ts';
 import type { Release } from './releases.ts';
 import type { ScenarioApp, ScenarioProbe } from './types.ts';
 

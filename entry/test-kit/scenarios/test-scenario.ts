@@ -1,6 +1,7 @@
 /** Runs a scenario in a test, on simulated nodes and virtual time. */
+
+import type { Workflow } from '../../../contracts/authoring/workflow/index.ts';
 import { assertKnownOptions, knownOptions } from '../../../contracts/index.ts';
-import type { Workflow } from '../../workflow.ts';
 import { requireArgument } from '../expectation.ts';
 import { describeFailure, type ScenarioReport } from './report.ts';
 import { scenario as checked } from './scenario.ts';

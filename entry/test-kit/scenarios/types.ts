@@ -1,8 +1,8 @@
 /** What a scenario file declares. See docs/guides/scenarios.md. */
 
 import type { PlannedFault } from '../../../chaos/index.ts';
+import type { Duration, Tools, Workflow } from '../../../contracts/authoring/workflow/index.ts';
 import type { TenantClient, TenantSettings, TenantTriggers } from '../../app.ts';
-import type { Duration, Tools, Workflow } from '../../workflow.ts';
 
 /** The part of `skein/app` that a scenario uses, for one tenant. A simulation serves connections, but no streams, subscriptions or tokens. */
 export interface ScenarioApp<Workflows = Workflow>

@@ -1,6 +1,7 @@
 /** Answers the calls of a workflow under test with the test's fakes, and records them. */
 
 import { type Execution, type Invocation, readTools } from '../../../actors/index.ts';
+import type { Duration, Tool, ToolContext } from '../../../contracts/authoring/workflow/index.ts';
 import {
   DEFAULT_TENANT,
   failure,
@@ -11,7 +12,6 @@ import {
   sleep,
   type TenantId,
 } from '../../../contracts/index.ts';
-import type { Duration, Tool, ToolContext } from '../../../entry/workflow.ts';
 import { millisecondsOf, performHostCall } from '../../../skills/guest/workflow/index.ts';
 import { loadAskModel } from '../../../skills/index.ts';
 import { ExpectationFailed, requireArgument } from '../expectation.ts';

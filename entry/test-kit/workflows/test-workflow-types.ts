@@ -1,6 +1,7 @@
 /** The options and the results of `testWorkflow`. */
+
+import type { Duration, Tool, ToolContext } from '../../../contracts/authoring/workflow/index.ts';
 import type { SkeinError, StreamEvent } from '../../../contracts/index.ts';
-import type { Duration, Tool, ToolContext } from '../../../entry/workflow.ts';
 import type { SkillFakes } from '../fake-effects.ts';
 import type { WrittenGrants } from '../test-skill.ts';
 

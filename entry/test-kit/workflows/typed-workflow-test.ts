@@ -6,8 +6,13 @@ import type {
   Section,
   SignalNames,
   ValueOf,
-} from '../../types/declarations.ts';
-import type { SendEvent, SendQuery, SendSignal, SendUpdate } from '../../types/senders.ts';
+} from '../../../contracts/authoring/declarations.ts';
+import type {
+  SendEvent,
+  SendQuery,
+  SendSignal,
+  SendUpdate,
+} from '../../../contracts/authoring/senders.ts';
 import type { RunningWorkflow, WorkflowRun, WorkflowTest } from './test-workflow-types.ts';
 
 /**

@@ -1,6 +1,11 @@
 /** Stores, searches and deletes the passages of a document index. */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type {
+  FoundPassage,
+  Passage,
+  PassageQuery,
+} from '../../../contracts/authoring/skill/index.ts';
 import {
   CALLER_EMBEDDER,
   type Clock,
@@ -16,7 +21,6 @@ import {
   success,
   valueIn,
 } from '../../../contracts/index.ts';
-import type { FoundPassage, Passage, PassageQuery } from '../../../entry/skill.ts';
 import type { IndexedDocument } from '../../../runtime/index.ts';
 import { conversationSearch } from './conversation-search.ts';
 import { deleteEntries } from './deletion.ts';

@@ -1,4 +1,6 @@
 /** Converts a provider's answer to the result that a skill receives. */
+
+import type { CompletionResponse, ToolCall } from '../../../contracts/authoring/skill/index.ts';
 import {
   failure,
   type Json,
@@ -7,7 +9,6 @@ import {
   type Result,
   success,
 } from '../../../contracts/index.ts';
-import type { CompletionResponse, ToolCall } from '../../../entry/skill.ts';
 import type { Completion } from '../../../sandbox/index.ts';
 import { withoutUnset } from './fields.ts';
 import type { ProviderAnswer } from './provider.ts';

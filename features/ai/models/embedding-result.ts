@@ -1,6 +1,7 @@
 /** Checks the vectors that a model has computed against the request. */
+
+import type { EmbeddingResponse } from '../../../contracts/authoring/skill/index.ts';
 import { failure, type Json, type Result, success } from '../../../contracts/index.ts';
-import type { EmbeddingResponse } from '../../../entry/skill.ts';
 import type { Embedding } from '../../../sandbox/index.ts';
 
 /** Fails with SERVICE_REFUSED if the model has ignored `dimensions`, as many do. */

@@ -12,7 +12,7 @@ import { RateLimiter, redactor, type ServiceParts } from '../../../sandbox/index
 import { resultOf, tokensOf, usageOf } from './completion-result.ts';
 import { ANSWER_BYTES, ModelConnection, STREAM_BYTES } from './connection.ts';
 import { embeddingResult } from './embedding-result.ts';
-import { PROVIDERS } from './provider.ts';
+import { PROVIDERS } from './providers.ts';
 import { type NodeModels, pairsOf, type Reranking, rerank } from './rerank.ts';
 import { WordStream } from './word-stream.ts';
 

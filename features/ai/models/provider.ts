@@ -43,10 +43,3 @@ export interface Provider {
   /** Rejects if the connection fails or the response is malformed. */
   readonly complete: (call: ProviderCall) => Promise<Result<ProviderAnswer>>;
 }
-
-/** The SDKs take long to load, so each client is imported on first use. */
-export const PROVIDERS: Readonly<Record<NonNullable<LlmModel['api']>, () => Promise<Provider>>> = {
-  openai: () => import('./openai.ts'),
-  anthropic: () => import('./anthropic.ts'),
-  'open-inference': () => import('./open-inference.ts'),
-};

@@ -5,8 +5,8 @@ import type {
   LanguageModelV4Message,
   LanguageModelV4ToolChoice,
 } from '@ai-sdk/provider';
+import type { ModelMessage, ToolCall } from '../../../contracts/authoring/skill/index.ts';
 import { parseVerbatim } from '../../../contracts/index.ts';
-import type { ModelMessage, ToolCall } from '../../../entry/skill.ts';
 import type { Completion } from '../../../sandbox/index.ts';
 import { extraFields, withoutUnset } from './fields.ts';
 import { inOrder } from './property-order.ts';

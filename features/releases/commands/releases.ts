@@ -6,6 +6,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { ControlClient } from '../../../api/control/client.ts';
+import { clientWithFallback } from '../../../api/control/fallback-client.ts';
 import * as installer from '../../../bin/install.mjs';
 import {
   bold,
@@ -104,7 +105,7 @@ export async function upgradeCommand(
   const locked = checked(() => installer.lock(own.value.into));
   if (!locked.ok) return reportError(locked.error, json);
   const running = await new ControlClient(data).get<Partial<GroupStatus>>('/v1/status');
-  const isGroupAway = !running.ok && (await new ControlClient(data, () => undefined).isAnswering());
+  const isGroupAway = !running.ok && (await clientWithFallback(data).isAnswering());
   if (!running.ok && (isGroupAway || running.error.code !== 'NODE_UNREACHABLE'))
     return reportError(running.error, json);
   const before = running.ok ? running.value.release : undefined;

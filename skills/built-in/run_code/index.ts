@@ -3,12 +3,12 @@
  * everything here, so the node limits its calls and distrusts its outcome.
  */
 import { defineGlobals } from 'skein:lazy-globals';
+import type { CallOptions, WorkflowContext } from '../../../contracts/authoring/workflow/index.ts';
 import {
   CODE_LOGS_QUERY,
   CODE_PREFIX,
   type CodeInput,
 } from '../../../contracts/runs/code-protocol.ts';
-import type { CallOptions, WorkflowContext } from '../../../entry/workflow.ts';
 import { encodeValue, UnsupportedValueError, workflow } from '../../guest/workflow/index.ts';
 import { peek } from '../../guest/workflow/tasks.ts';
 import { Logs } from './logs.ts';

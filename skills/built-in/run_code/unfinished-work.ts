@@ -2,8 +2,9 @@
  * Lets the work that submitted code has started without `await` finish, as a Node.js script would.
  * Otherwise `main();` or `forEach(async …)` would succeed with only some of its calls made.
  */
+
+import type { WorkflowContext } from '../../../contracts/authoring/workflow/index.ts';
 import { CODE_AWAITED } from '../../../contracts/runs/code-protocol.ts';
-import type { WorkflowContext } from '../../../entry/workflow.ts';
 import { type Run, runOf } from '../../guest/platform/context.ts';
 import { peek, Task } from '../../guest/workflow/tasks.ts';
 import type { Timers } from '../../guest/workflow/timers.ts';

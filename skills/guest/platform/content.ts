@@ -1,6 +1,6 @@
 /** The whole content of a body. It stays in the form in which it came until another is read. */
 import { fromBase64, toBase64 } from '@exodus/bytes/base64.js';
-import type { HttpRequest, HttpResponse } from '../../../entry/skill.ts';
+import type { HttpRequest, HttpResponse } from '../../../contracts/authoring/skill/index.ts';
 import { type Bytes, joined } from './bytes.ts';
 import { utf8fromStringLoose, utf8toString, utf8toStringLoose } from './utf8.ts';
 

@@ -1,6 +1,11 @@
 /** The current run, which the sandbox exposes to the platform globals. */
+
+import type {
+  HttpRequest,
+  HttpResponse,
+  SkillContext,
+} from '../../../contracts/authoring/skill/index.ts';
 import type { FetchHint, ResponsePart } from '../../../contracts/index.ts';
-import type { HttpRequest, HttpResponse, SkillContext } from '../../../entry/skill.ts';
 
 /** The host call of a `fetch`. */
 export interface StartedFetch {

@@ -1,5 +1,5 @@
 /** Answers the `fetch` of a `data:` URL, which needs no network. */
-import type { HttpResponse } from '../../../entry/skill.ts';
+import type { HttpResponse } from '../../../contracts/authoring/skill/index.ts';
 import { atob, btoa } from './base64.ts';
 import { normalisedType } from './media-type.ts';
 

@@ -4,13 +4,13 @@
  */
 
 import { fromBase64 } from '@exodus/bytes/base64.js';
+import type { HttpRequest } from '../../../contracts/authoring/skill/index.ts';
 import {
   DOUBT_MS,
   type FetchHint,
   hasIdempotencyKey,
   isSafeMethod,
 } from '../../../contracts/skills/fetch-protocol.ts';
-import type { HttpRequest } from '../../../entry/skill.ts';
 import type { Run } from './context.ts';
 
 /** The error of a host call. */

@@ -3,7 +3,7 @@
  * then reports a connection error, but it reports the reason of a 400 at once. The host call has
  * still failed, so a retry of the run makes it again.
  */
-import type { HttpResponse } from '../../../entry/skill.ts';
+import type { HttpResponse } from '../../../contracts/authoring/skill/index.ts';
 import type { HostError } from './doubt.ts';
 
 /** Returns undefined for an error that is neither a guard's block nor the outcome of its hold. */

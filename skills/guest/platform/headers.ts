@@ -1,5 +1,5 @@
 /** `Headers` of the Fetch Standard. A value can also be a reference to a secret. */
-import type { SecretHeader } from '../../../entry/skill.ts';
+import type { SecretHeader } from '../../../contracts/authoring/skill/index.ts';
 import { defineInterface, isIterable, isObject, liveEntries } from './web-idl.ts';
 
 export type HeadersInit = Iterable<readonly [string, unknown]> | Readonly<Record<string, unknown>>;

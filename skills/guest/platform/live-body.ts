@@ -1,6 +1,7 @@
 /** The body of a response that is still arriving. Its parts come first, and then the whole response. */
+
+import type { HttpResponse } from '../../../contracts/authoring/skill/index.ts';
 import type { ResponsePart } from '../../../contracts/index.ts';
-import type { HttpResponse } from '../../../entry/skill.ts';
 import { type Bytes, joined } from './bytes.ts';
 import { receivedContent } from './content.ts';
 import { byteStreamOf } from './lazy-streams.ts';

@@ -1,6 +1,7 @@
 /** Sends the request of a `fetch` as an `http.request` host call, so that the policy of `ctx.http` applies. */
+
+import type { HttpRequest, HttpResponse } from '../../../contracts/authoring/skill/index.ts';
 import type { FetchHint, ResponsePart } from '../../../contracts/index.ts';
-import type { HttpRequest, HttpResponse } from '../../../entry/skill.ts';
 import { runOf, type StartedFetch } from './context.ts';
 import { Doubt, type HostError } from './doubt.ts';
 import type { AbortSignal } from './events.ts';

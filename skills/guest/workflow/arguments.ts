@@ -1,5 +1,5 @@
 /** Checks the arguments of the functions of `ctx`. */
-import type { CallOptions, WaitOptions } from '../../../entry/workflow.ts';
+import type { CallOptions, WaitOptions } from '../../../contracts/authoring/workflow/index.ts';
 import type { IssueOptions } from './commands.ts';
 import { deadlineOf, millisecondsOf } from './durations.ts';
 

@@ -1,5 +1,5 @@
 /** Carries a cancellation to the waits that the code has built itself, from promises and timers. */
-import { CancelledError } from '../../../entry/workflow.ts';
+import { CancelledError } from '../../../contracts/authoring/workflow/index.ts';
 import { type OwnPromise, pendingPromises } from './own-promises.ts';
 
 /** A wait that begins after the cancellation may be clean-up, so a timer that is due this soon still fires. */

@@ -1,5 +1,5 @@
 /** Builds the `ctx` of a workflow, and connects `fetch` and the timers to it. */
-import type { CallbackTicket, FetchHint } from '../../../contracts/index.ts';
+
 import type {
   Callback,
   CallOptions,
@@ -8,7 +8,8 @@ import type {
   WaitOptions,
   Workflow,
   WorkflowContext,
-} from '../../../entry/workflow.ts';
+} from '../../../contracts/authoring/workflow/index.ts';
+import type { CallbackTicket, FetchHint } from '../../../contracts/index.ts';
 import { PLATFORM } from '../platform/context.ts';
 import {
   callOptionsOf,

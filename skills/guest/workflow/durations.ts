@@ -1,5 +1,5 @@
 /** Reads the durations and deadlines that workflow code passes to `ctx`. Those of settings are in `contracts/config/settings.ts`. */
-import type { Duration } from '../../../entry/workflow.ts';
+import type { Duration } from '../../../contracts/authoring/workflow/index.ts';
 
 const UNITS_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 

@@ -1,13 +1,13 @@
 /** Converts between what the code throws and what the engine records. */
 
-import { encodeThrown, thrownBySkill } from '../../../contracts/errors/thrown-values.ts';
-import type { SkeinError, WorkflowEnding, WorkflowHost } from '../../../contracts/index.ts';
 import {
   CallError,
   CancelledError,
   decodeValue,
   UnsupportedValueError,
-} from '../../../entry/workflow.ts';
+} from '../../../contracts/authoring/workflow/index.ts';
+import { encodeThrown, thrownBySkill } from '../../../contracts/errors/thrown-values.ts';
+import type { SkeinError, WorkflowEnding, WorkflowHost } from '../../../contracts/index.ts';
 import { siteFrameOf } from './call-sites.ts';
 import { perRun } from './run-state.ts';
 

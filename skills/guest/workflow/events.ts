@@ -1,4 +1,6 @@
 /** Implements `ctx.waitForEvent`. It remembers what the code has received, so that the next wait gets the next event. */
+
+import { decodeValue, type WaitOptions } from '../../../contracts/authoring/workflow/index.ts';
 import type { EventCursors, EventMatch, ReceivedEvent } from '../../../contracts/index.ts';
 import {
   EVENT_CURSORS_MAX,
@@ -6,7 +8,6 @@ import {
   filterKeyOf,
   SEEN_EVENTS_MAX,
 } from '../../../contracts/runs/event-waits.ts';
-import { decodeValue, type WaitOptions } from '../../../entry/workflow.ts';
 import { nameOf, optionsObject, refuseOthers, waitOptionsOf } from './arguments.ts';
 import type { IssueOptions } from './commands.ts';
 import { demandFor } from './demand.ts';

@@ -1,6 +1,7 @@
 /** The failures that nothing awaits. They fail the run, as they would a Node.js process. */
+
+import { CancelledError } from '../../../contracts/authoring/workflow/index.ts';
 import type { WorkflowHost } from '../../../contracts/index.ts';
-import { CancelledError } from '../../../entry/workflow.ts';
 import { isFailureOfCall } from './errors.ts';
 import { observeFailures, type Task } from './tasks.ts';
 

@@ -1,6 +1,7 @@
 /** Tells the node which flow control gates a run must pass. The node then admits the run. */
+
+import type { Workflow } from '../../../contracts/authoring/workflow/index.ts';
 import type { FlowGate, WorkflowEnding } from '../../../contracts/index.ts';
-import type { Workflow } from '../../../entry/workflow.ts';
 import { millisecondsOf } from './durations.ts';
 import { invalidInput, type Validated } from './errors.ts';
 import type { Operations } from './operations.ts';

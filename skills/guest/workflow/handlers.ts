@@ -1,7 +1,7 @@
 /** Gives signals and updates to the handlers of `ctx.on` in the order of their arrival, and sends the replies. */
 
+import { encodeValue, type HandlerOptions } from '../../../contracts/authoring/workflow/index.ts';
 import type { WorkflowEnding, WorkflowHost } from '../../../contracts/index.ts';
-import { encodeValue, type HandlerOptions } from '../../../entry/workflow.ts';
 import type { Commands } from './commands.ts';
 import { endingOf, invalidInput, type Validated } from './errors.ts';
 import type { Mailbox, Message } from './mailbox.ts';

@@ -2,8 +2,9 @@
  * `skein/workflow` inside the sandbox. It is bundled into each workflow's package, so a run keeps the
  * runtime that it started with. Any change to this folder changes the content hashes of those packages.
  */
+
+import { workflow as define, type Workflow } from '../../../contracts/authoring/workflow/index.ts';
 import type { WorkflowGuest, WorkflowHost } from '../../../contracts/index.ts';
-import { workflow as define, type Workflow } from '../../../entry/workflow.ts';
 import { supportRewrittenCode } from './async-functions.ts';
 import { hasGates } from './gates.ts';
 import { perRun } from './run-state.ts';
@@ -16,7 +17,7 @@ export {
   encodeValue,
   typed,
   UnsupportedValueError,
-} from '../../../entry/workflow.ts';
+} from '../../../contracts/authoring/workflow/index.ts';
 export { millisecondsOf } from './durations.ts';
 
 supportRewrittenCode();

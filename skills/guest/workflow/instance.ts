@@ -3,6 +3,12 @@
  * they are grouped into activations, so a replay reaches the same state.
  */
 
+import {
+  CancelledError,
+  decodeValue,
+  encodeValue,
+  type Workflow,
+} from '../../../contracts/authoring/workflow/index.ts';
 import type {
   Json,
   ResponsePart,
@@ -15,12 +21,6 @@ import type {
 import { WARNING_LENGTH_MAX, WARNINGS_MAX } from '../../../contracts/runs/workflow-protocol.ts';
 import { mayHaveTags, stringifyValue } from '../../../contracts/values/rich-values.ts';
 import { SplitCharacters } from '../../../contracts/values/split-characters.ts';
-import {
-  CancelledError,
-  decodeValue,
-  encodeValue,
-  type Workflow,
-} from '../../../entry/workflow.ts';
 import { Cancellation } from './cancellation.ts';
 import { Commands } from './commands.ts';
 import { Conditions } from './conditions.ts';

@@ -1,5 +1,5 @@
 /** Applies the schemas that a workflow declares. */
-import type { Declarations, RequestSchemas } from '../../../entry/workflow.ts';
+import type { Declarations, RequestSchemas } from '../../../contracts/authoring/workflow/index.ts';
 import { invalidInput, type Validated } from './errors.ts';
 
 export type Schema = NonNullable<RequestSchemas['input']>;

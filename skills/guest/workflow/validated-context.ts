@@ -1,6 +1,11 @@
 /** Makes a `ctx` validate the messages that its workflow declares. */
+
+import type {
+  Declarations,
+  HandlerOptions,
+  WorkflowContext,
+} from '../../../contracts/authoring/workflow/index.ts';
 import type { EventFilter } from '../../../contracts/index.ts';
-import type { Declarations, HandlerOptions, WorkflowContext } from '../../../entry/workflow.ts';
 import { EventWaits } from './events.ts';
 import type { Operations } from './operations.ts';
 import { after, inSequence, memberOf, parse, type Schema, withoutWaiting } from './schemas.ts';

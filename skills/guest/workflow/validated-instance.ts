@@ -1,6 +1,7 @@
 /** Executes a run with the schemas that its workflow declares. A bundle without declarations gets a plain instance. */
+
+import type { Workflow } from '../../../contracts/authoring/workflow/index.ts';
 import type { WorkflowGuest, WorkflowHost, WorkflowInput } from '../../../contracts/index.ts';
-import type { Workflow } from '../../../entry/workflow.ts';
 import { Instance } from './instance.ts';
 import { hasDeclarations, inSequence, memberOf } from './schemas.ts';
 import { SignalScreen } from './signal-screen.ts';

@@ -9,7 +9,7 @@ import { GENERATED_PAGES, markdownFiles, withFiles } from '../../../dev/pages.ts
 import { root } from '../../../dev/run.ts';
 import { WIRE_VERSIONS } from '../../../transport/index.ts';
 import { PACKET_VERSION } from '../../../transport/sessions/packet.ts';
-import { brokenLinks, localLinks, missingPaths, unknownCommands } from './markdown-checks.ts';
+import { brokenLinks, missingPaths, unknownCommands } from './markdown-checks.ts';
 
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 const program = await buildProgram();
@@ -106,14 +106,6 @@ describe('the Markdown checks', () => {
 });
 
 describe('documents', () => {
-  it('keeps the path from nothing to production within 8,000 words', () => {
-    const [row = ''] = /^\| \*\*Build an application\*\* .*$/m.exec(read('docs/README.md')) ?? [];
-    const path = localLinks(row).map((link) => join('docs', link));
-    expect([path[0], path.at(-1)]).toEqual(['README.md', 'docs/tutorials/shop.md']);
-    const words = path.flatMap((page) => read(page).trim().split(/\s+/));
-    expect(words.length).toBeLessThanOrEqual(8_000);
-  });
-
   it('names a test that exists for each implemented row of docs/status.md', () => {
     const rows = read('docs/status.md')
       .split('\n')

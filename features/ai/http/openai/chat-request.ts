@@ -1,7 +1,7 @@
 /** Validates an OpenAI chat completion request and converts it to the input of `ask_model`. */
 import Type, { type Static } from 'typebox';
+import type { ToolCall } from '../../../../contracts/authoring/skill/index.ts';
 import { type Failure, LIMITS, type Result, success } from '../../../../contracts/index.ts';
-import type { ToolCall } from '../../../../entry/skill.ts';
 import { extraFields, withoutUnset } from '../../models/fields.ts';
 import { withOrder } from '../../models/property-order.ts';
 import { parseArguments } from '../../models/verbatim-json.ts';

@@ -1,8 +1,8 @@
 /** Creates chat completions in OpenAI's format, as runs of the `ask_model` skill. */
 import Type, { type Static } from 'typebox';
 import { type ApiRequest, EventData } from '../../../../api/http/index.ts';
+import type { CompletionResponse } from '../../../../contracts/authoring/skill/index.ts';
 import { type Result, success } from '../../../../contracts/index.ts';
-import type { CompletionResponse } from '../../../../entry/skill.ts';
 import { realPorts } from '../../../../host/index.ts';
 import { type Chat, inputOf, ToolCallSchema } from './chat-request.ts';
 import {

@@ -1,6 +1,7 @@
 /** Runs `ask_model` for a request, and yields the text as it arrives. */
+
+import type { CompletionResponse, ToolCall } from '../../../../contracts/authoring/skill/index.ts';
 import { failure, type Result, success } from '../../../../contracts/index.ts';
-import type { CompletionResponse, ToolCall } from '../../../../entry/skill.ts';
 import type { RunEvent } from '../../../../runs/index.ts';
 import { type Finished, type ModelRequest, runModel } from './model-run.ts';
 

@@ -1,8 +1,8 @@
 /** Creates embeddings in OpenAI's format, as runs of the `text_embed` skill. */
 import Type, { type Static } from 'typebox';
 import type { ApiRequest } from '../../../../api/http/index.ts';
+import type { EmbeddingResponse } from '../../../../contracts/authoring/skill/index.ts';
 import { failure, type Result, success } from '../../../../contracts/index.ts';
-import type { EmbeddingResponse } from '../../../../entry/skill.ts';
 import { withoutUnset } from '../../models/fields.ts';
 import { runModel } from './model-run.ts';
 import { nullable } from './request-fields.ts';

@@ -3,8 +3,12 @@
  * so earlier turns are read from the journal and need no storage of their own.
  */
 import { type Session, tenantRun } from '../../../../api/http/index.ts';
+import type {
+  CompletionResponse,
+  ModelMessage,
+  ToolCall,
+} from '../../../../contracts/authoring/skill/index.ts';
 import { type Result, success } from '../../../../contracts/index.ts';
-import type { CompletionResponse, ModelMessage, ToolCall } from '../../../../entry/skill.ts';
 import { callIn } from './chat-request.ts';
 import { invalid } from './request-fields.ts';
 import type { InputItem, ResponseRequest } from './responses-request.ts';

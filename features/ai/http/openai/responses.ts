@@ -1,8 +1,8 @@
 /** Creates responses in the format of OpenAI's Responses API, as runs of the `ask_model` skill. */
 import Type from 'typebox';
 import { type ApiRequest, EventData, permit } from '../../../../api/http/index.ts';
+import type { CompletionResponse } from '../../../../contracts/authoring/skill/index.ts';
 import { type Result, success } from '../../../../contracts/index.ts';
-import type { CompletionResponse } from '../../../../entry/skill.ts';
 import { realPorts } from '../../../../host/index.ts';
 import {
   argumentsOf,

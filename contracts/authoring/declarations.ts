@@ -1,5 +1,5 @@
 /** What a workflow declares about its messages, and the names and values that follow from that. */
-import type { Untyped } from './workflow-calls.ts';
+import type { Untyped } from './workflow/calls.ts';
 
 /** A Standard Schema of any type. It has no `types`, from which the compiler would infer the type of a bare `typed()`. */
 export interface AnySchema {

@@ -1,5 +1,5 @@
 /** The types of the connections between clients and an actor. `skein/actor` exports them. */
-import type { Argument, TypeIn } from './actor-schemas.ts';
+import type { Argument, TypeIn } from './schemas.ts';
 
 /** A client that is connected to an actor. */
 export interface Connection<Identity = unknown> {

@@ -1,18 +1,19 @@
 /** The `ctx` of a durable actor's turn. */
-import type { SkillContext, StartOptions, TurnContext } from '../skill.ts';
-import type { Connections } from './actor-connections.ts';
-import type { InputOf } from './actor-messages.ts';
-import type { Argument, TypeIn } from './actor-schemas.ts';
-import type { WithStartSignal } from './declarations.ts';
-import type { ComputedName, Plausible } from './plausible.ts';
+
+import type { WithStartSignal } from '../declarations.ts';
+import type { ComputedName, Plausible } from '../plausible.ts';
 import type {
   AddressOf,
   NameOrDefinition,
   NeedsInput,
   SignalNameFor,
   SignalValueFor,
-} from './senders.ts';
-import type { Untyped } from './workflow-calls.ts';
+} from '../senders.ts';
+import type { SkillContext, StartOptions, TurnContext } from '../skill/index.ts';
+import type { Untyped } from '../workflow/calls.ts';
+import type { Connections } from './connections.ts';
+import type { InputOf } from './messages.ts';
+import type { Argument, TypeIn } from './schemas.ts';
 
 type NoSchemas = Record<never, never>;
 type MethodOf<Actor> = Actor extends { readonly methods: infer Methods }

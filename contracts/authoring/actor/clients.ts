@@ -1,5 +1,5 @@
 /** The clients of a durable actor. */
-import type { AnyDurableActor } from './actor-definition.ts';
+import type { AnyDurableActor } from './definition.ts';
 import type {
   Broadcast,
   EventOf,
@@ -7,8 +7,8 @@ import type {
   InputOf,
   ReplyOf,
   TransientEventOf,
-} from './actor-messages.ts';
-import type { Argument } from './actor-schemas.ts';
+} from './messages.ts';
+import type { Argument } from './schemas.ts';
 
 /** The options of one method call. */
 export interface ActorCallOptions {

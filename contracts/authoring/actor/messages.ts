@@ -1,6 +1,7 @@
 /** The inputs, replies and events of a durable actor, which follow from its definition. */
-import type { Argument, TypeIn } from './actor-schemas.ts';
-import type { StandardSchema } from './standard-schema.ts';
+
+import type { StandardSchema } from '../standard-schema.ts';
+import type { Argument, TypeIn } from './schemas.ts';
 
 type WithSchemas = {
   readonly input?: unknown;

@@ -1,5 +1,5 @@
 /** The `ctx` that `workflow` infers: `WorkflowContext`, narrowed to the workflow's input and declarations. */
-import type { StartOptions } from '../skill.ts';
+
 import type {
   Declarations,
   Declares,
@@ -14,18 +14,19 @@ import type {
   ValueArguments,
   ValueOf,
   WithStartSignal,
-} from './declarations.ts';
-import type { Plausible } from './plausible.ts';
-import type { AddressOf, NeedsInput, SignalNameFor, SignalValueFor } from './senders.ts';
-import type { CallOptions, Untyped, UntypedCalls } from './workflow-calls.ts';
+} from '../declarations.ts';
+import type { Plausible } from '../plausible.ts';
+import type { AddressOf, NeedsInput, SignalNameFor, SignalValueFor } from '../senders.ts';
+import type { StartOptions } from '../skill/index.ts';
+import type { CallOptions, Untyped, UntypedCalls } from './calls.ts';
 import type {
   HandlerOptions,
   WaitOptions,
   Workflow,
   WorkflowContext,
   WorkflowRuns,
-} from './workflow-context.ts';
-import type { EventWaitOptions, PublishOptions, WaitForAnyEvent } from './workflow-events.ts';
+} from './context.ts';
+import type { EventWaitOptions, PublishOptions, WaitForAnyEvent } from './events.ts';
 
 /** What the handler of a signal or an update gets. */
 type Received<Declared, Name> =

@@ -1,6 +1,6 @@
 /** The functions of an application that workflows call. */
-import type { StandardSchema } from './standard-schema.ts';
-import type { Duration, Effects, Untyped } from './workflow-calls.ts';
+import type { StandardSchema } from '../standard-schema.ts';
+import type { Duration, Effects, Untyped } from './calls.ts';
 
 /**
  * The second argument of a tool's function. Skein always sets `emit` and `heartbeat`. They are untyped,

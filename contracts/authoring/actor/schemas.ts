@@ -1,5 +1,5 @@
 /** The types that derive the arguments of an actor from its schemas. */
-import type { StandardSchema } from './standard-schema.ts';
+import type { StandardSchema } from '../standard-schema.ts';
 
 export type TypeIn<Schema, Side extends 'input' | 'output'> = Schema extends StandardSchema
   ? NonNullable<Schema['~standard']['types']>[Side]

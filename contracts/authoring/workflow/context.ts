@@ -1,10 +1,11 @@
 /** A workflow and its `ctx`, which are defined in terms of each other. `typed-context.ts` narrows the `ctx` to what a workflow declares. */
-import type { RunAddress, SkillContext, StartOptions } from '../skill.ts';
-import type { AnyDurableActor } from './actor-definition.ts';
-import type { InputOf, ReplyOf } from './actor-messages.ts';
-import type { StandardSchema } from './standard-schema.ts';
-import type { CallOptions, Duration, Untyped, UntypedCalls } from './workflow-calls.ts';
-import type { WorkflowOptions } from './workflow-options.ts';
+
+import type { AnyDurableActor } from '../actor/definition.ts';
+import type { InputOf, ReplyOf } from '../actor/messages.ts';
+import type { RunAddress, SkillContext, StartOptions } from '../skill/index.ts';
+import type { StandardSchema } from '../standard-schema.ts';
+import type { CallOptions, Duration, Untyped, UntypedCalls } from './calls.ts';
+import type { WorkflowOptions } from './options.ts';
 
 /** The options of a wait. */
 export interface WaitOptions {

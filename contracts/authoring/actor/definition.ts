@@ -1,11 +1,11 @@
 /** The definition of a durable actor. */
 
-import type { Guard } from '../../contracts/skills/guard-types.ts';
-import type { FiredReminder, SkillContext } from '../skill.ts';
-import type { Connection, EndedConnection } from './actor-connections.ts';
-import type { DurableContext, TypedActorContext } from './actor-context.ts';
-import type { NotInferred } from './inference.ts';
-import type { StandardSchema } from './standard-schema.ts';
+import type { Guard } from '../../skills/guard-types.ts';
+import type { NotInferred } from '../inference.ts';
+import type { FiredReminder, SkillContext } from '../skill/index.ts';
+import type { StandardSchema } from '../standard-schema.ts';
+import type { Connection, EndedConnection } from './connections.ts';
+import type { DurableContext, TypedActorContext } from './context.ts';
 
 type NoSchemas = Record<never, never>;
 type Method<State, Input, Context> = (state: State, input: Input, ctx: Context) => unknown;

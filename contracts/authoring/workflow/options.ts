@@ -1,9 +1,9 @@
 /** The options of a workflow. */
-import type { Guard } from '../../contracts/skills/guard-types.ts';
-import type { SkillContext } from '../skill.ts';
-import type { Declarations } from './declarations.ts';
-import type { StandardSchema } from './standard-schema.ts';
-import type { Duration, Untyped } from './workflow-calls.ts';
+import type { Guard } from '../../skills/guard-types.ts';
+import type { Declarations } from '../declarations.ts';
+import type { SkillContext } from '../skill/index.ts';
+import type { StandardSchema } from '../standard-schema.ts';
+import type { Duration, Untyped } from './calls.ts';
 
 /** Selects the runs that share a limit. Default: all runs of the workflow and tenant. */
 type Keyed<Input> = { readonly key?: (input: Input) => string | number };

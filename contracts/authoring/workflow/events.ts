@@ -1,5 +1,5 @@
 /** How a workflow waits for the events of its tenant, and publishes them. */
-import type { WaitOptions } from './workflow-context.ts';
+import type { WaitOptions } from './context.ts';
 
 type Primitive = string | number | boolean | null;
 /** These values have no fields that `match` can name. */

@@ -1,14 +1,14 @@
 /** The types that `defineDurableActor` infers from a definition, and the checks between its options. */
 
-import type { FiredReminder } from '../skill.ts';
-import type { Connection, EndedConnection } from './actor-connections.ts';
-import type { DurableContext, TypedActorContext } from './actor-context.ts';
-import type { AnyDurableActor, DurableActor } from './actor-definition.ts';
-import type { TypeIn } from './actor-schemas.ts';
-import type { CheckedCapabilities } from './capabilities.ts';
-import type { NotInferred } from './inference.ts';
-import type { CanBe, ComputedName, RefusedAs } from './plausible.ts';
-import type { Untyped } from './workflow-calls.ts';
+import type { CheckedCapabilities } from '../capabilities.ts';
+import type { NotInferred } from '../inference.ts';
+import type { CanBe, ComputedName, RefusedAs } from '../plausible.ts';
+import type { FiredReminder } from '../skill/index.ts';
+import type { Untyped } from '../workflow/calls.ts';
+import type { Connection, EndedConnection } from './connections.ts';
+import type { DurableContext, TypedActorContext } from './context.ts';
+import type { AnyDurableActor, DurableActor } from './definition.ts';
+import type { TypeIn } from './schemas.ts';
 
 type Method<State, Input, Context> = (state: State, input: Input, ctx: Context) => unknown;
 

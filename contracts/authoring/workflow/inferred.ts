@@ -1,12 +1,12 @@
 /** The types that `workflow` infers from its arguments. */
-import type { CheckedCapabilities } from './capabilities.ts';
-import type { Declarations, Declares, FixedNamesIn, IsComputed, ValueOf } from './declarations.ts';
-import type { NotInferred } from './inference.ts';
-import type { StandardSchema } from './standard-schema.ts';
+import type { CheckedCapabilities } from '../capabilities.ts';
+import type { Declarations, Declares, FixedNamesIn, IsComputed, ValueOf } from '../declarations.ts';
+import type { NotInferred } from '../inference.ts';
+import type { StandardSchema } from '../standard-schema.ts';
+import type { Untyped } from './calls.ts';
+import type { Workflow, WorkflowContext } from './context.ts';
+import type { WorkflowOptions } from './options.ts';
 import type { TypedContext } from './typed-context.ts';
-import type { Untyped } from './workflow-calls.ts';
-import type { Workflow, WorkflowContext } from './workflow-context.ts';
-import type { WorkflowOptions } from './workflow-options.ts';
 
 type InputOf<Schema extends StandardSchema> = NonNullable<Schema['~standard']['types']>['input'];
 
