@@ -46,6 +46,7 @@ export async function serveEmbedded(
     log.warn(`the HTTP API has no keys yet; create one: skein keys create NAME --data ${dataDir}`);
   return success({
     httpUrl: gateway.value.url,
+    hasLogin: http.loginFile !== undefined,
     close: () => gateway.value.close().finally(control.value.close),
   });
 }

@@ -104,6 +104,7 @@ export { directUrl, type NodeEndpoints, type OpenEndpoints } from './node-endpoi
 export type { EffectSettings, NodeOptions } from './node-options.ts';
 export { delegationTermsOf } from './node-options.ts';
 export type { NodePorts } from './node-ports.ts';
+export type { NodeSetup } from './node-setup.ts';
 export type {
   ClusterIndicators,
   ClusterTenantWork,

@@ -9,6 +9,8 @@ import type { SkeinNode } from './skein-node.ts';
 /** The open endpoints of a node. */
 export interface NodeEndpoints {
   readonly httpUrl: string | undefined;
+  /** The HTTP API has a login file. */
+  readonly hasLogin?: boolean;
   readonly close: () => Promise<void>;
 }
 

@@ -4,7 +4,9 @@ import type { SandboxStatus } from '../actors/index.ts';
 import type { Result, ThreadName } from '../contracts/index.ts';
 import { loadOf } from '../runs/index.ts';
 import type { NodeFacts, TreeReport } from '../supervisor/index.ts';
+import { publicUrlOf } from './node-endpoints.ts';
 import type { NodeParts } from './node-parts.ts';
+import { setupOf } from './node-setup.ts';
 import { supervisorReportOf } from './node-threads.ts';
 import { poolCounts } from './observability/node-activity.ts';
 import { judgeReadiness, type Readiness } from './readiness.ts';
@@ -136,6 +138,10 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
     partitions: parts.partitioned?.status() ?? null,
     policy: services.rules.status,
     differences: differences ?? [],
+    setup: setupOf(base.options, {
+      ...parts.endpoints,
+      publicUrl: publicUrlOf(base.options, parts.endpoints),
+    }),
   };
 }
 

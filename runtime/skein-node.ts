@@ -57,6 +57,7 @@ import type { NodeRoute } from './features/node-route.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
 import type { RunJobs } from './jobs/run-jobs.ts';
 import type { ClusterNodes } from './members/cluster-nodes.ts';
+import type { NodeSetup } from './node-setup.ts';
 import type { ClusterWork } from './observability/cluster-work.ts';
 import type { NodeActivity } from './observability/node-activity.ts';
 import type { Trace } from './observability/node-traces.ts';
@@ -124,6 +125,8 @@ export interface NodeStatus {
   readonly policy: PolicyStatus;
   /** The policies, approvers and secret names in which the members that answer differ. */
   readonly differences?: readonly RuleDifference[];
+  /** The settings that `skein doctor --production` checks. Earlier releases omit them. */
+  readonly setup?: NodeSetup;
 }
 
 /** A running node, as `startNode` returns it. */

@@ -96,7 +96,7 @@ async function openEndpoints(
     await gateway?.close();
     await control.value.close();
   };
-  return success({ httpUrl: gateway?.url, close });
+  return success({ httpUrl: gateway?.url, hasLogin: http.loginFile !== undefined, close });
 }
 
 /** Asks the supervisor to keep this node down for the duration of an injected fault. */

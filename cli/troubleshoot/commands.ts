@@ -21,7 +21,11 @@ function addChecks(program: CliCommand): void {
   const doctor = program
     .add('doctor', 'Diagnose problems with the node, NATS and the cluster')
     .helpGroup(HELP_GROUPS.troubleshoot)
-    .example('skein doctor');
+    .example('skein doctor')
+    .option(
+      '--production',
+      'also check the production checklist: redundancy, access, monitoring, retention and backups',
+    );
   addSettings(doctor, 'cluster', 'nats', 'natsCreds', 'natsCa').handle(
     async (options: DoctorCommandOptions) => (await import('./doctor.ts')).doctorCommand(options),
   );

@@ -32,6 +32,7 @@ export interface DoctorCommandOptions extends GlobalOptions {
   readonly natsCreds?: string;
   readonly natsCa?: string;
   readonly cluster?: string;
+  readonly production?: boolean;
 }
 
 /** Returns the names of a group's nodes that respond directly. */
@@ -84,6 +85,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
     // A clean shutdown removes the socket.
     wasKilled: !running && existsSync(controlSocket(dataDir).path),
     unsupervised,
+    isProduction: options.production,
     probeActors: () => new ControlClient(dataDir).get('/v1/actor-queries/probe'),
     slowConsumers: running?.slowConsumers ?? null,
     ...(access ? { access } : {}),

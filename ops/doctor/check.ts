@@ -25,6 +25,16 @@ export const LAYERS = [
   'slow consumer',
   'partitions',
   'running node',
+  // The production checklist follows.
+  'node count',
+  'data copies',
+  'nats access',
+  'http api',
+  'login',
+  'monitoring',
+  'retention',
+  'master key',
+  'backup',
 ] as const;
 export type Layer = (typeof LAYERS)[number];
 export type Verdict = 'ok' | 'warn' | 'fail' | 'skipped';

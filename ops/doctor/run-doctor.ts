@@ -23,6 +23,7 @@ import { jetStreamCheck } from './jetstream.ts';
 import { runningNodeCheck, sandboxCheck, slowConsumerCheck } from './node-checks.ts';
 import { partitionsCheck } from './partitions.ts';
 import { policyCheck } from './policy.ts';
+import { PRODUCTION_CHECKS } from './production.ts';
 import { nodeVersionCheck, programCheck } from './programs.ts';
 import { replicasCheck } from './replicas.ts';
 import { credentialsCheck, payloadCheck, serverCheck, tlsCheck } from './server.ts';
@@ -51,6 +52,8 @@ export interface DoctorOptions {
   /** The group's nodes that responded. */
   readonly asked?: readonly RespondingNode[];
   readonly probeActors?: DoctorContext['probeActors'];
+  /** Adds the checklist of docs/guides/production.md. */
+  readonly isProduction?: boolean | undefined;
   readonly ports: Ports;
   readonly log: Log;
   readonly onCheck?: (report: CheckReport) => void;
@@ -101,7 +104,7 @@ export async function runDoctor(options: DoctorOptions): Promise<Diagnosis> {
   };
   const checks: CheckReport[] = [];
   const passed = new Set<Layer>();
-  for (const check of CHECKS) {
+  for (const check of options.isProduction ? [...CHECKS, ...PRODUCTION_CHECKS] : CHECKS) {
     const sinceMs = ports.clock.monotonicMs();
     const finding = await findingOf(check, context, passed);
     const { layer } = check;

@@ -1,5 +1,5 @@
 /**
- * `npm run drill -- production`: Runs the commands of docs/guides/production.md on ten network
+ * `npm run drill -- production`: Runs the commands of docs/guides/rehearsal.md on ten network
  * namespaces, under load. It needs root, iproute2 and nats-server.
  *
  *     --rate=15      requests per second: one run for every two actor writes
@@ -125,7 +125,7 @@ const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
 try {
   for (const name of NATS) await services.get(name)?.control('start');
   await completeNats();
-  for (const step of stepsOf(readFileSync(join(root, 'docs/guides/production.md'), 'utf8'))) {
+  for (const step of stepsOf(readFileSync(join(root, 'docs/guides/rehearsal.md'), 'utf8'))) {
     if (step.kind === 'section') await BEFORE[step.title]?.();
     else await follow(step);
   }
