@@ -4,6 +4,7 @@ import { DEFAULT_TARGETS, prometheusRules } from '../ops/index.ts';
 import { commandsPage } from './reference/commands.ts';
 import { failuresPage } from './reference/failures.ts';
 import { limitsPage } from './reference/limits.ts';
+import { llmsIndex } from './reference/llms-index.ts';
 import {
   errorsPage,
   faultsPage,
@@ -25,6 +26,9 @@ export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<str
   'docs/reference/limits.md': limitsPage,
   'docs/reference/metrics.md': metricsPage,
   'docs/reference/settings.md': settingsPage,
+  // These describe the pages above, so they come last.
+  'llms.txt': () => llmsIndex(''),
+  'bin/create-skein/template/llms.txt': () => llmsIndex('node_modules/skein/'),
 };
 
 /** Returns the repository's Markdown files, relative to its root. */

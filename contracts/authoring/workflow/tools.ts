@@ -45,7 +45,10 @@ export interface Tool<Input = never, Output = unknown> {
   readonly input?: StandardSchema<unknown, unknown>;
   /** Gives the result its type in the declarations for submitted code. The result is not validated. */
   readonly output?: StandardSchema<unknown, unknown>;
-  /** Lets the code that any tenant submits by HTTP or MCP call this tool. Set `showError` too. Default: false. */
+  /**
+   * Lets the code of other tenants call this tool, whether they deploy it or submit it as text. It creates no HTTP endpoint. Set
+   * `showError` too. Default: false.
+   */
   readonly isPublic?: boolean;
   /**
    * What runs get of an error that the tool throws. `false` hides it. A function returns the message or the error
