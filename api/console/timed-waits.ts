@@ -4,6 +4,7 @@ interface Step {
   readonly state: string;
   readonly via?: string;
   readonly source?: { readonly line: string };
+  readonly receivedSignals?: readonly string[];
 }
 
 interface Run {
@@ -20,11 +21,16 @@ export function waitOfTimer({ via, source }: Step): string | undefined {
   return line.includes('.until(') ? 'condition' : undefined;
 }
 
-/** The timeout of a wait is cut off when its signal arrives, which is the success of that wait. */
-export const shownStateOf = (step: Step, run: Run): string =>
-  step.state === 'cut off' &&
-  waitOfTimer(step) &&
-  run.state !== 'failed' &&
-  !run.workflow?.isCancelling
-    ? 'succeeded'
-    : step.state;
+/**
+ * The timeout of a wait is cut off when its signal arrives, which is the success of that wait. A failure or a
+ * cancellation cuts it off too, so in such a run the wait has succeeded only if its signal was received.
+ */
+export function shownStateOf(step: Step, run: Run): string {
+  const wait = waitOfTimer(step);
+  if (step.state !== 'cut off' || wait === undefined) return step.state;
+  const isEndedEarly = run.state === 'failed' || run.workflow?.isCancelling;
+  const isReceived = step.receivedSignals?.some((name) =>
+    ['signal', `signal ${name}`].includes(wait),
+  );
+  return !isEndedEarly || isReceived ? 'succeeded' : step.state;
+}

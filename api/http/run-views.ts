@@ -200,6 +200,12 @@ export const RunSchema = object({
         object({ code: text, detail: text }, 'While a call is retried: its latest failure.'),
       ),
       child: Type.Optional(Type.String({ description: 'The child run that the step started.' })),
+      receivedSignals: Type.Optional(
+        Type.Array(text, {
+          description:
+            'For a timer that never fired: the names of up to 20 signals that the code received after it had started.',
+        }),
+      ),
     }),
   ),
   workflow: Type.Optional(WorkflowSchema),
@@ -397,6 +403,7 @@ export function viewOf(report: RunReport): RunView {
         lastError: { code: each.lastError.code, detail: detailOfAttempt(each.lastError) },
       }),
       ...(each.child && { child: each.child }),
+      ...(each.receivedSignals && { receivedSignals: [...each.receivedSignals] }),
     })),
     ...workflowOf(report),
     ...(report.guards && { guards: [...report.guards] }),

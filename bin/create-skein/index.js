@@ -53,6 +53,13 @@ const givenSpec = values.skein === undefined ? undefined : specOf(values.skein);
 
 const env = npmEnvironment();
 
+// A half-written project would make the next attempt fail, so any exit before the end of the installation removes it.
+const existing = existsSync(folder) ? readdirSync(folder) : undefined;
+process.on('exit', removeProject);
+// Ctrl-C then ends only npm, whose failure ends this process.
+const awaitNpm = () => undefined;
+process.on('SIGINT', awaitNpm);
+
 cpSync(fileURLToPath(new URL('./template', import.meta.url)), folder, { recursive: true });
 // npm omits files named .gitignore from packages.
 renameSync(join(folder, 'gitignore'), join(folder, '.gitignore'));
@@ -64,6 +71,7 @@ writeFileSync(file, `${JSON.stringify(project, null, 2)}\n`);
 
 console.log(`Created ${folder}. Installing its dependencies, which takes about a minute...`);
 run('npm', 'install', '--no-audit', '--no-fund');
+process.off('exit', removeProject).off('SIGINT', awaitNpm);
 const tested = spawnSync('npm', ['test', '--silent'], { cwd: folder, env, stdio: 'inherit' });
 const way = relative('.', folder) || '.';
 console.log(`
@@ -74,6 +82,13 @@ next:
   npm run dev                         # run and test it on every save
   see README.md for more`);
 process.exit(tested.status ?? 1);
+
+/** Leaves the folder as it was before this command. */
+function removeProject() {
+  if (!existsSync(folder)) return;
+  const added = existing ? readdirSync(folder).filter((entry) => !existing.includes(entry)) : ['.'];
+  for (const entry of added) rmSync(join(folder, entry), { recursive: true, force: true });
+}
 
 /** A tarball, a folder, or anything else that npm accepts as a dependency. */
 function specOf(given) {
@@ -121,7 +136,7 @@ function run(program, ...args) {
   });
   if (ran.status === 0) return;
   fail(
-    `${program} ${args.join(' ')} failed in ${folder}:\n${`${ran.stdout ?? ''}${ran.stderr ?? ran.error}`.trim()}\nThe project's files are there. Correct the cause, and run \`npm install\` in that folder.`,
+    `${program} ${args.join(' ')} failed in ${folder}:\n${`${ran.stdout ?? ''}${ran.stderr ?? ran.error}`.trim()}\nThe project was not created. Correct the cause, and run the same command again.`,
   );
 }
 

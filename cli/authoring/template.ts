@@ -3,7 +3,7 @@
  */
 
 import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
@@ -46,12 +46,18 @@ export async function makeSkillFolder(path: string, name: string): Promise<Resul
     const reason = 'the file already exists and will not be overwritten';
     return failure('FILE_UNWRITABLE', { file: join(folder, taken), reason });
   }
+  const written: string[] = [];
   try {
     makeFolder(folder, 0o777);
-    for (const [file, text] of Object.entries(files))
-      await writeFile(join(folder, file), text, { flag: 'wx' });
+    for (const [file, text] of Object.entries(files)) {
+      await using handle = await open(join(folder, file), 'wx');
+      written.push(file);
+      await handle.writeFile(text);
+    }
     return success({ folder, name, files: Object.keys(files) });
   } catch (thrown) {
+    // The next attempt would refuse to overwrite these files.
+    await Promise.allSettled(written.map((file) => rm(join(folder, file))));
     return failure('FILE_UNWRITABLE', { file: folder, reason: reasonOf(thrown) });
   }
 }

@@ -68,7 +68,7 @@ function addExperiments(program: CliCommand): void {
       wholeNumber(0, 1_000),
       5,
     )
-    .option('--yes', 'skip the confirmation prompt')
+    .option('--yes', "skip the confirmation prompts for the faults and for the workload's grants")
     .notWith('--scenario', ['--run', '--input', '--expect', '--rate'])
     .handle(async (options: ChaosOptions, plan: string | undefined) =>
       options.scenario === undefined

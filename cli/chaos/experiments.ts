@@ -5,6 +5,7 @@
 
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import type { ControlRun } from '../../api/control/client.ts';
 import {
   type ExperimentOptions,
   type FaultProfile,
@@ -124,10 +125,25 @@ export async function loadOf(
 ): Promise<ExperimentOptions['load']> {
   const { requestOf } = await import('../runs/run.ts');
   const { rate, input = options.run === 'hello' ? GREETING : undefined } = options;
-  const request = valueIn(await requestOf(options.run, [], input, options.data));
+  const asked = valueIn(await requestOf(options.run, [], input, options.data));
+  const request = rate === 0 ? asked : valueIn(await withRequestedGrants(asked, options));
   const expected = valueIn(await readInput(options.expect, '--expect'));
   const [name = 'plan'] = /[A-Za-z0-9][\w-]{0,60}/.exec(basename(profile)) ?? [];
   return { run: { ...request, labels: { experiment: name } }, rate, expected };
+}
+
+/** Grants the workload its declared capabilities as `skein run` does. One that declares none stays as it is. */
+async function withRequestedGrants(
+  request: ControlRun,
+  { data, json, yes = false }: ChaosOptions,
+): Promise<Result<ControlRun>> {
+  if (request.target.kind !== 'skill') return success(request);
+  const { findManifest } = await import('../skills/describe.ts');
+  const { requestedCapabilities } = await import('../skills/consent.ts');
+  const manifest = await findManifest(request.target.skill, data);
+  const requested = manifest.ok ? requestedCapabilities(manifest.value, request.input) : {};
+  if (Object.keys(requested).length === 0) return success(request);
+  return (await import('../runs/run.ts')).withGrants(request, { data, json, yes });
 }
 
 /** Shows the schedule, and asks whether to inject it. */

@@ -96,6 +96,10 @@ export async function runRemotely(
   const { seed, nodes, notes } = checked.value;
   if (json) for (const note of notes) printNote(note);
   else showCheck(checked.value);
+  if (options.run !== 'hello' && options.rate > 0)
+    printNote(
+      `With --url, --yes grants no capabilities. ${options.run} gets those that the cluster's policy permits.`,
+    );
   const agreed = await confirm(nodes, options);
   if (!agreed.ok) return reportError(agreed.error, json);
   const stop = stopOnSignal('Press Ctrl-C again to exit without waiting for the report.');

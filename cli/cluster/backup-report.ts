@@ -29,7 +29,3 @@ export function describeContents(summary: BackupSummary): string {
   const contents = parts.filter(Boolean).join(' and ') || 'no files';
   return `${contents} (${roundedSize(bytes)}), as of ${new Date(atMs).toISOString()}`;
 }
-
-/** Quotes a path for a command that the user may copy. */
-export const shellWord = (text: string): string =>
-  /^[\w+./:=@-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

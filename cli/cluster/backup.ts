@@ -19,6 +19,7 @@ import {
 } from '../../ops/index.ts';
 import { groupDirOf, readLastStart } from '../../runtime/data-directory/index.ts';
 import { settingFlags } from '../shared/flags.ts';
+import { shellWord } from '../shared/hints.ts';
 import {
   type GlobalOptions,
   printJson,
@@ -31,7 +32,7 @@ import { warnIfTyped } from '../shared/unused-flags.ts';
 import { openBlobObjects } from './backup-blobs.ts';
 import { nodeAccess } from './backup-directory.ts';
 import { noteBackup } from './backup-record.ts';
-import { describeContents, progressPrinter, shellWord } from './backup-report.ts';
+import { describeContents, progressPrinter } from './backup-report.ts';
 import { dialCluster, type NatsFlags } from './cluster-access.ts';
 
 export interface BackupOptions extends GlobalOptions, NatsFlags, Pick<Settings, 'store'> {

@@ -2,6 +2,7 @@
 import { memberState } from '../../api/control/members.ts';
 import { printable } from '../../contracts/index.ts';
 import type { ClusterNode } from '../../runtime/index.ts';
+import { addressed } from '../shared/hints.ts';
 import { green, red, wrap } from '../shared/output.ts';
 import { table } from '../shared/table.ts';
 
@@ -44,7 +45,7 @@ export function memberLines(members: readonly ClusterNode[]): readonly string[] 
     problems: overview
       ? [...overview.troubles, ...overview.warnings]
       : status === 'dead'
-        ? ['unreachable. If it is gone for good, run `skein members remove`']
+        ? [addressed('unreachable. If it is gone for good, run `skein members remove`')]
         : [problem ?? []].flat(),
   }));
   return [

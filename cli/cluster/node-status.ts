@@ -8,6 +8,7 @@ import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
 import { upgradeWarnings } from '../../runtime/upgrade/data-formats.ts';
 import type { HaltOrder, SandboxLevel } from '../../sandbox/index.ts';
 import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
+import { addressed } from '../shared/hints.ts';
 import { bold, formatDuration, red, shortTime, wrap } from '../shared/output.ts';
 import { treeLines } from './supervision-tree.ts';
 
@@ -143,7 +144,7 @@ export function nodeLines(
 
 /** Lists the members that are declared dead. A node of an earlier release reports none. */
 function unreachableLines(nodes: readonly string[] = [], indent = 2): readonly string[] {
-  const advice = 'Remove a member that is gone for good with `skein members remove`.';
+  const advice = addressed('Remove a member that is gone for good with `skein members remove`.');
   const text = wrap(`unreachable: ${printable(nodes.join(', '))}. ${advice}`, indent + 2);
   return nodes.length > 0 ? [`${' '.repeat(indent)}${red(text)}`] : [];
 }

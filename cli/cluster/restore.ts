@@ -14,10 +14,11 @@ import {
 import { readLastStart, writeLastStart } from '../../runtime/data-directory/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
 import { dialNats, withoutUserInfo } from '../../transport/index.ts';
+import { shellWord } from '../shared/hints.ts';
 import { type GlobalOptions, printJson, printLine, printNote } from '../shared/output.ts';
 import { openBlobObjects } from './backup-blobs.ts';
 import { noteBackup } from './backup-record.ts';
-import { describeContents, progressPrinter, shellWord } from './backup-report.ts';
+import { describeContents, progressPrinter } from './backup-report.ts';
 
 export interface RestoreOptions
   extends GlobalOptions,

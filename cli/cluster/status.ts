@@ -7,6 +7,7 @@ import { realPorts } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
 import type { GroupStatus } from '../../ops/index.ts';
 import type { ClusterNode, NodeStatus } from '../../runtime/index.ts';
+import { addressed } from '../shared/hints.ts';
 import {
   bold,
   dim,
@@ -161,7 +162,7 @@ function clusterLines(
     ...replicationLines(cluster?.replication, 2),
     ...differenceLines(differences, 2),
     ...halts.standing.map((order) => `  ${orderLine(order)}`),
-    dim(`  For the details of one node: skein status ${name}`),
+    dim(addressed(`  For the details of one node: skein status ${name}`)),
   ];
 }
 

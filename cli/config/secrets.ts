@@ -6,6 +6,7 @@ import {
   bold,
   type GlobalOptions,
   green,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -51,7 +52,7 @@ export async function listCommand({ data, json }: GlobalOptions): Promise<number
   ]);
   if (json) printJson(secrets.value);
   else if (rows.length === 0)
-    printLine('The cluster stores no secret. To add one: skein secrets set NAME');
+    printHint('The cluster stores no secret. To add one: skein secrets set NAME');
   else printTable(rows, { header: ['secret', 'hosts', 'skills', 'share', 'changed', 'by'] });
   return 0;
 }

@@ -6,6 +6,7 @@ import {
   bold,
   datedTime,
   type GlobalOptions,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -50,7 +51,7 @@ export async function listKeysCommand({ data, json }: GlobalOptions): Promise<nu
   const keys = await keyStoreOf(data).list();
   if (!keys.ok) return reportError(keys.error, json);
   if (json) printJson(keys.value);
-  else if (keys.value.length === 0) printLine('No API keys. To create one: skein keys create NAME');
+  else if (keys.value.length === 0) printHint('No API keys. To create one: skein keys create NAME');
   else
     printTable(keys.value.map(keyRow), {
       header: ['id', 'name', 'role', 'tenant', 'created', 'expires', 'last used'],

@@ -15,8 +15,8 @@ import { askJournals } from '../shared/ask-node.ts';
 import {
   bold,
   type GlobalOptions,
+  printHint,
   printJson,
-  printLine,
   printNote,
   reportError,
 } from '../shared/output.ts';
@@ -92,7 +92,7 @@ async function listLocal({ data, json }: GlobalOptions): Promise<number> {
   }));
   if (json) printJson(tenants);
   else if (tenants.length === 0)
-    printLine(
+    printHint(
       listed.ok
         ? 'No tenants. To create one: skein keys create NAME --tenant TENANT'
         : 'No API key, open run or entry of tenants.yaml names a tenant.',

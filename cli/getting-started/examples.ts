@@ -79,9 +79,11 @@ export async function copyCommand(named: string, { json }: GlobalOptions): Promi
 
 /** Fails with FILE_UNWRITABLE, and never overwrites a file. */
 function copyExamples(folder: string): Result<void> {
+  let isOurs = false;
   try {
     if (!makeFolder(folder, 0o777) && fs.readdirSync(folder).length > 0)
       return failure('FILE_UNWRITABLE', { file: folder, reason: 'the folder is not empty' });
+    isOurs = true;
     fs.cpSync(EXAMPLES, folder, { recursive: true });
     // The examples are ES modules, whatever the project around them is.
     const { zod } = load('./package.json').devDependencies;
@@ -89,6 +91,9 @@ function copyExamples(folder: string): Result<void> {
     fs.writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
     return success(undefined);
   } catch (thrown) {
+    // The next attempt needs an empty folder.
+    for (const entry of isOurs ? fs.readdirSync(folder) : [])
+      fs.rmSync(join(folder, entry), { recursive: true, force: true });
     return failure('FILE_UNWRITABLE', { file: folder, reason: reasonOf(thrown) });
   }
 }

@@ -4,6 +4,7 @@ import {
   bold,
   dim,
   type GlobalOptions,
+  printHint,
   printJson,
   printLine,
   reportError,
@@ -20,7 +21,7 @@ export async function alertsCommand({ data, json }: GlobalOptions): Promise<numb
   else
     for (const { summary, advice, sinceMs } of await withNodeNames(found.value, data)) {
       printLine(`${bold(wrap(summary, 0))}`);
-      printLine(dim(wrap(`since ${shortTime(sinceMs)}; next step: ${advice}`, 2)));
+      printHint(dim(wrap(`since ${shortTime(sinceMs)}; next step: ${advice}`, 2)));
     }
   return 0;
 }

@@ -7,6 +7,7 @@ import { realPorts } from '../../host/index.ts';
 import {
   dim,
   type GlobalOptions,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -73,7 +74,7 @@ export async function profileCommand(
       dim(printable(where)),
     ]);
   printTable(rows, { right: [0] });
-  if (!heap) printLine(dim('Skills run in separate processes. Use skein top to see their usage.'));
+  if (!heap) printHint(dim('Skills run in separate processes. Use skein top to see their usage.'));
   printLine(
     `Wrote ${file}. Open it in the ${heap ? 'Memory' : 'Performance'} panel of Chrome DevTools.`,
   );

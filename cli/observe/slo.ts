@@ -8,6 +8,7 @@ import type { RuleOptions, Targets } from '../../ops/index.ts';
 import {
   dim,
   type GlobalOptions,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -106,7 +107,7 @@ function printCauses(causes: readonly (readonly [code: string, count: number])[]
   const named = causes.slice(0, SHOWN).map(([code, count]) => `${code} ${count}`);
   printLine();
   printLine(wrap(`Failures: ${named.join(', ')}`, 10));
-  printLine(dim('To list the failed runs: skein traces --errors'));
+  printHint(dim('To list the failed runs: skein traces --errors'));
 }
 
 export async function rulesCommand(options: RuleOptions & GlobalOptions): Promise<number> {

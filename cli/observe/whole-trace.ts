@@ -4,6 +4,7 @@ import type { WholeTrace } from '../../runtime/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { partsOfTrace, type TracePart } from '../../telemetry/trace-parts.ts';
 import { extentOf } from '../../telemetry/trace-summary.ts';
+import { addressed } from '../shared/hints.ts';
 import { bold, dim, printLine, red, wrap } from '../shared/output.ts';
 import { type Row, table, truncate } from '../shared/table.ts';
 import { LABEL_COLUMNS, TIME_COLUMNS, timeCells } from './waterfall.ts';
@@ -26,7 +27,7 @@ export function troubleElsewhere(
     .toSorted((a, b) => a.span.endMs - b.span.endMs);
   const failed = first && [
     `First failure elsewhere in the trace: ${first.kind} ${printable(first.name)}: ${red(errorOf(first.span) ?? '')}`,
-    `To inspect it: skein trace ${first.span.traceId}`,
+    addressed(`To inspect it: skein trace ${first.span.traceId}`),
   ];
   return [...(failed ?? []), ...(isTruncated ? [INCOMPLETE] : [])];
 }

@@ -5,9 +5,12 @@
  */
 
 import { resolve } from 'node:path';
+import { namesOfStored } from '../../actors/index.ts';
+import { parseVirtualAddress } from '../../cluster/index.ts';
 import { failure, printable, type Result } from '../../contracts/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import { askNode } from '../shared/ask-node.ts';
+import { addressed } from '../shared/hints.ts';
 import {
   bold,
   dim,
@@ -91,25 +94,27 @@ const at = (ms: number): string => new Date(ms).toISOString().slice(0, 19);
 /** This is generous, because what distinguishes two payments may be at the end. */
 const ARGUMENTS_SHOWN = 400;
 
-function lineOf({
-  approval,
-  state,
-  risk,
-  call,
-  args,
-  request,
-  approvedBy,
-  approversNeeded,
-  askedBy,
-}: ApprovalView) {
+/** A guard adds the address of the actor whose turn it holds as the last argument. Returns it as `KIND/KEY`. */
+function actorOf({ call, args, askedBy }: ApprovalView): string | undefined {
+  if (call !== 'guard.check' || askedBy !== undefined) return undefined;
+  const address = parseVirtualAddress(Object(args.at(-1)).actor);
+  if (!address.ok) return undefined;
+  const { skill, key } = namesOfStored(address.value.kind, address.value.key);
+  return printable(`${skill}/${key}`);
+}
+
+function lineOf(view: ApprovalView): string {
+  const { approval, state, risk, call, args, request, approvedBy, approversNeeded, askedBy } = view;
+  const actor = actorOf(view);
   const { principal, resource } = request;
   const who = `${principal.name}@${principal.version} of tenant ${principal.tenant}`;
   const votes = `${approvedBy.length} of ${approversNeeded}`;
-  const given = JSON.stringify(args).slice(0, ARGUMENTS_SHOWN);
+  const given = JSON.stringify(actor ? args.slice(0, -1) : args).slice(0, ARGUMENTS_SHOWN);
   const what = printable(`${call} on ${resource.type} ${resource.id}, by ${who}`);
-  const asker = askedBy === undefined ? '' : `, for ${runOf(askedBy)}`;
-  const head = `${bold(approval)}  ${state}, ${risk} risk, ${votes} votes${asker}`;
-  return [head, what, printable(given)].map((line) => inPieces(line)).join('\n  ');
+  const outsideRun = actor ? `actor ${actor}` : `trace ${view.correlationId}`;
+  const asker = askedBy === undefined ? outsideRun : runOf(askedBy);
+  const head = `${bold(approval)}  ${state}, ${risk} risk, ${votes} votes, for ${asker}`;
+  return [head, inPieces(what), inPieces(printable(given))].join('\n  ');
 }
 
 const runOf = (askedBy: string): string => printable(askedBy.split('/')[0] ?? '');
@@ -120,15 +125,17 @@ const inPieces = (text: string): string => text.match(/.{1,78}/gu)?.join('\n  ')
 function showApproval(view: ApprovalView): void {
   const { request, args, call, approvedBy, approversNeeded, deniedBy, reason } = view;
   const { name, version, tenant, contentHash } = request.principal;
+  const actor = actorOf(view);
   const rows: readonly (readonly [string, string])[] = [
     ['state', `${view.state}, ${view.risk} risk`],
     ['skill', `${name}@${version} of tenant ${tenant}, content ${contentHash.slice(0, 16)}`],
+    ...(actor ? [['actor', actor] as const] : []),
     ['action', `${call} on ${request.resource.type} ${request.resource.id}`],
     ['arguments', JSON.stringify(args)],
     ['hash', view.actionHash],
     [
       'requested',
-      `${at(view.requestedAtMs)}; see ${view.askedBy === undefined ? `skein trace ${view.correlationId}` : `skein runs ${runOf(view.askedBy)}`}`,
+      `${at(view.requestedAtMs)}; see ${addressed(view.askedBy === undefined ? `skein trace ${view.correlationId}` : `skein runs ${runOf(view.askedBy)}`)}`,
     ],
     ['expires', at(view.expiresAtMs)],
     ['approved by', `${approvedBy.join(', ') || 'no one'} (${approversNeeded} required)`],

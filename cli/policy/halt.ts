@@ -26,6 +26,7 @@ import {
   formatDuration,
   type GlobalOptions,
   green,
+  printHint,
   printJson,
   printLine,
   red,
@@ -282,7 +283,7 @@ async function show(
         const name = names.get(each.node) ?? each.node;
         printLine(`  ${wrap(line(name, each, release === null), 4)}`);
       }
-      if (!release) printLine(`  To release it: skein halt --release ${id}`);
+      if (!release) printHint(`  To release it: skein halt --release ${id}`);
     }
   }
   return isDone ? 0 : 1;

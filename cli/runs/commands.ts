@@ -1,8 +1,9 @@
 /** Declares the commands that start, inspect, control and replay runs. */
 
 import { existsSync } from 'node:fs';
-import { Option } from 'commander';
+import { InvalidArgumentError, Option } from 'commander';
 import { flagOf } from '../../contracts/config/settings.ts';
+import { CALLER_ID_RULE, isCallerId } from '../../contracts/runs/caller-id.ts';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { addSettings, oneValue, RULES, runLabels, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
@@ -19,6 +20,13 @@ export function addRunCommands(program: CliCommand): void {
   addPlanning(program);
   addSchedules(program);
   addReplays(program);
+}
+
+function callerId(text: string, before?: string): string {
+  if (before !== undefined && before !== text)
+    throw new InvalidArgumentError(`A run has one ID, and it is already set to '${before}'.`);
+  if (isCallerId(text)) return text;
+  throw new InvalidArgumentError(`Expected ${CALLER_ID_RULE}.`);
 }
 
 function addRun(program: CliCommand): void {
@@ -50,6 +58,11 @@ function addRun(program: CliCommand): void {
     )
     .option('--signal <name>', 'send this signal to the run of --key, atomically with its start')
     .option('--signal-value <json>', 'the value of --signal')
+    .addOption(
+      new Option('--id <id>', 'your own ID for the run, such as order-17; a repeat attaches to it')
+        .argParser(callerId)
+        .conflicts(['key', 'idempotencyKey', 'each', 'goal']),
+    )
     .option('--idempotency-key <key>', 'start one run for this key; a repeat attaches to it')
     .addOption(
       new Option('--start-within <time>', 'expire the run if it is still queued after this time')

@@ -14,7 +14,7 @@ import {
 import { realPorts } from '../../host/index.ts';
 import { type RunSelection, resultOfAction, selectionFor, selectRuns } from '../../runs/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
-import { printJson, printLine, printNote, reportError } from '../shared/output.ts';
+import { printHint, printJson, printNote, reportError } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 import { ResultPrinter } from './job-results.ts';
@@ -25,6 +25,7 @@ import {
   doneText,
   type RunActionOptions,
   warnIfNotReplicated,
+  warnOfKeptResults,
 } from './run-actions.ts';
 import { actionLimitOf, conditionsOf, noteEmptyRanges, noteUnknownNames } from './run-selection.ts';
 
@@ -47,13 +48,14 @@ export async function filterActionCommand(
   if (!selection.ok) return reportError(selection.error, json);
   noteEmptyRanges(options);
   if (action === 'retry') await noteOlderFailures(data, selection.value);
+  if (options.newCode) warnOfKeptResults();
   const printer = new ResultPrinter(action, await doneText(action, options), options);
   // An output can be larger than a job may be.
   const job =
     'output' in values ? undefined : await requestJob(action, selection.value, options, values);
   if (job?.ok && detach) {
     if (json) printJson(job.value);
-    else printLine(`Started ${job.value.id}. To follow it: ${jobCommandOf(job.value.id, options)}`);
+    else printHint(`Started ${job.value.id}. To follow it: ${jobCommandOf(job.value.id, options)}`);
     return 0;
   }
   if (job?.ok === false && (detach || rate !== undefined || !hasNoJobs(job.error)))

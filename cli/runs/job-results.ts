@@ -2,7 +2,7 @@
 import { counted, type JobAction, printable, SKIP_REASONS } from '../../contracts/index.ts';
 import { type JobTotals, NO_TOTALS, withResults } from '../../runs/index.ts';
 import type { JobResults } from '../../runtime/index.ts';
-import { printJson, printLine, printNote, reportError } from '../shared/output.ts';
+import { printHint, printJson, printLine, printNote, reportError } from '../shared/output.ts';
 import { actionLimitOf, type SelectionOptions } from './run-selection.ts';
 
 type RunResult = JobResults['results'][number];
@@ -59,7 +59,7 @@ export class ResultPrinter {
       printUpgrade(run, detail, outcome === 'done', json);
     else if (outcome === 'skipped') this.#skip(result);
     else if (outcome === 'done' && json) printJson({ run, done: action });
-    else if (outcome === 'done') printLine(`${run} ${this.#doneText}`);
+    else if (outcome === 'done') printHint(`${run} ${this.#doneText}`);
     else if (dryRun) this.#preview(run);
   }
 

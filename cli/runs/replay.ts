@@ -44,6 +44,7 @@ import {
   bold,
   type GlobalOptions,
   green,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -212,7 +213,7 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
   printNote(wrap(`${runId} ${taken}${rest}`, 2));
   if (await findRunning(data, clientOf(data))) return followCommand(runId, options);
   if (json) printJson(forked.value);
-  else printLine(`${runId} will start when a node is running: skein up`);
+  else printHint(`${runId} will start when a node is running: skein up`);
   return 0;
 }
 

@@ -1,9 +1,9 @@
 /** `skein runs cancel`, `pause`, `resume`, `retry` and `upgrade`, for runs that are named by their IDs. */
-import type { JobAction, Json, Result } from '../../contracts/index.ts';
+import { DEPLOYMENT_LABEL, type JobAction, type Json, type Result } from '../../contracts/index.ts';
 import type { Upgraded } from '../../runs/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
 import { readInput } from '../shared/input.ts';
-import { printJson, printLine, printNote, reportError, wrap } from '../shared/output.ts';
+import { printHint, printJson, printLine, printNote, reportError, wrap } from '../shared/output.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { clientOf, controlOf, findRunning } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
@@ -85,7 +85,12 @@ export async function runActionCommand(
   const counts = { upgraded: 0, unchanged: 0, refused: 0 };
   let exitCode = 0;
   for (const id of ids) {
+    const failedOn = options.newCode ? await deploymentOf(id, data) : undefined;
     const result = await applyAction(action, id, options, values);
+    if (result.ok && failedOn !== undefined && failedOn === (await deploymentOf(id, data)))
+      printNote(
+        `warning: ${id} failed on ${failedOn}, which is still its current code. If that code caused the failure, deploy a fix and retry again.`,
+      );
     if (!result.ok) {
       const { error } = result;
       const isUnnamed = action === 'upgrade' && ids.length > 1;
@@ -101,12 +106,29 @@ export async function runActionCommand(
     } else if (json) printJson({ run: id, done: action });
     else if (action === 'cancel' && (await isCleaningUp(id, data))) {
       printLine(`${id}: ${CLEANING_UP}.`);
-      printLine(`To end it at once, cancel it again: skein runs cancel ${id}`);
-    } else printLine(`${id} ${done}`);
+      printHint(`To end it at once, cancel it again: skein runs cancel ${id}`);
+    } else printHint(`${id} ${done}`);
   }
   if (action === 'upgrade') noteUpgrades(counts, ids.length > 1);
+  if (options.newCode && counts.refused < ids.length) warnOfKeptResults(ids);
   if (counts.refused + counts.unchanged < ids.length) await warnIfNotReplicated(data);
   return exitCode;
+}
+
+/** A user who has fixed a step that had succeeded would otherwise believe that the retry applies the fix. */
+export function warnOfKeptResults(ids: readonly string[] = []): void {
+  const id = ids.length === 1 ? ids[0] : 'RUN_ID';
+  printNote(
+    `warning: --new-code applies from the failed step on. Finished steps keep the results of the old code.\n  To re-execute one, with its side effects: skein fork ${id} --from STEP --new-code`,
+  );
+}
+
+/** Returns `NAME@VERSION` if the run executes the code of a deployment. */
+async function deploymentOf(id: string, data: string): Promise<string | undefined> {
+  const report = await askJournals(data, { kind: 'run', run: id });
+  const prefix = `${DEPLOYMENT_LABEL}=`;
+  const labels = report.ok ? report.value.labels : [];
+  return labels.find((label) => label.startsWith(prefix))?.slice(prefix.length);
 }
 
 /** Returns whether a workflow, or its latest continuation, has yet to finish after a cancellation. */

@@ -18,6 +18,8 @@ export interface RunOptions extends GlobalOptions, Settings {
   /** Starts the run without waiting for it. */
   readonly detach?: boolean;
   readonly tenant?: string;
+  /** The caller's own ID for the run, which is also its idempotency key. */
+  readonly id?: string;
   readonly idempotencyKey?: string;
   /** In milliseconds. */
   readonly startWithin?: number;

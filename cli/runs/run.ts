@@ -5,6 +5,7 @@ import { access, constants, stat, writeFile } from 'node:fs/promises';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import type { ControlClient, ControlRun, RunAnswer } from '../../api/control/client.ts';
 import {
+  CALLER_ID_LABEL,
   counted,
   ERROR_TABLE,
   failure,
@@ -44,7 +45,7 @@ export async function runCommand(
   files: readonly string[],
   options: RunOptions,
 ): Promise<number> {
-  const { idempotencyKey } = options;
+  const { id, idempotencyKey } = options;
   if (idempotencyKey !== undefined && options.each !== undefined) {
     const problem = {
       found: '--each as well',
@@ -86,6 +87,7 @@ export async function runCommand(
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     ...(options.startWithin && { startByMs: realPorts.clock.wallMs() + options.startWithin }),
     ...(options.label ? { labels: options.label } : {}),
+    ...(id && { idempotencyKey: id, labels: { ...options.label, [CALLER_ID_LABEL]: id } }),
     ...(options.tenant === undefined ? {} : { tenant: options.tenant as TenantId }),
   };
   if (options.detach || options.each !== undefined) {
@@ -178,7 +180,10 @@ async function warnOfUnreadInput(
  * A skill run without a plan has no grants. It gets its declared capabilities only if the user
  * confirms.
  */
-async function withGrants(request: ControlRun, options: RunOptions): Promise<Result<ControlRun>> {
+export async function withGrants(
+  request: ControlRun,
+  options: RunOptions,
+): Promise<Result<ControlRun>> {
   const { target } = request;
   const canAgree = options.yes || (process.stdin.isTTY === true && !options.json);
   if (target.kind !== 'skill') return success(request);

@@ -16,12 +16,14 @@ import { realPorts } from '../../host/index.ts';
 import { shownStateOf } from '../../runs/history/run-states.ts';
 import type { RunReport, RunState, RunSummary, RunTotals } from '../../runs/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
+import { addressed } from '../shared/hints.ts';
 import {
   bold,
   dim,
   formatDuration,
   type GlobalOptions,
   green,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -95,7 +97,7 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
   if (!runs.ok) return reportError(runs.error, json);
   if (json) printJson(runs.value);
   else if (runs.value.length === 0)
-    printLine(
+    printHint(
       isFiltered
         ? 'No matching runs.'
         : `No runs in ${data}. To start one: skein run hello --input '{"name":"Ada"}'`,
@@ -280,7 +282,7 @@ function reportLines(report: RunReport): readonly string[] {
   if (known)
     fields.push(
       ['cause', `${known.cause} ${RETRY_ADVICE[known.retry]} (${known.id})`],
-      ['next', known.next],
+      ['next', addressed(known.next)],
     );
   for (const [index, frame] of (report.stack?.match(FRAME) ?? []).entries())
     fields.push([index === 0 ? 'stack' : '', printable(frame.trim())]);
@@ -316,7 +318,9 @@ function reportLines(report: RunReport): readonly string[] {
     ...steps
       .filter(({ failed: some }) => some > 0)
       .map(({ step, failed: some, calls }) =>
-        wrap(`${step}: ${some} of ${calls} failed; skein runs show ${runId} --step ${step}`, 2),
+        addressed(
+          wrap(`${step}: ${some} of ${calls} failed; skein runs show ${runId} --step ${step}`, 2),
+        ),
       ),
     ...steps
       .filter(({ replaced }) => replaced > 0)
@@ -329,7 +333,7 @@ function reportLines(report: RunReport): readonly string[] {
     ...sourceLines(report),
     '',
     ...table(usageRows(report), { widths: [9] }),
-    ...nextLines(report),
+    ...nextLines(report).map(addressed),
   ];
 }
 

@@ -8,6 +8,7 @@ import {
   datedTime,
   dim,
   type GlobalOptions,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -73,9 +74,9 @@ async function listConfigured({ data, json }: GlobalOptions): Promise<number> {
 
 function printConfigured(schedules: readonly ScheduleView[], isFileInvalid: boolean): void {
   const advice = isFileInvalid ? '' : ' To load some: skein up --schedules FILE';
-  if (schedules.length === 0) printLine(`No configured schedules.${advice}`);
+  if (schedules.length === 0) printHint(`No configured schedules.${advice}`);
   else printTable(schedules.flatMap(shortRowsOf), { header: HEADER, gap: 1 });
-  printLine(dim('To list those that a tenant has set: skein schedules --tenant NAME'));
+  printHint(dim('To list those that a tenant has set: skein schedules --tenant NAME'));
 }
 
 function rowsOf({

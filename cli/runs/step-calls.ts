@@ -10,6 +10,7 @@ import {
   bold,
   dim,
   type GlobalOptions,
+  printHint,
   printJson,
   printLine,
   red,
@@ -47,7 +48,7 @@ export async function callsCommand(
   for (const call of made) show(call, call.skill, fixed);
   const last = made.at(-1)?.call;
   if (tools.length > 0 && last !== undefined)
-    printLine(
+    printHint(
       dim(
         `\nTo restart from the last call (add --yes to allow repeated side effects):\n  skein fork ${runId} --from ${step}/${last}`,
       ),

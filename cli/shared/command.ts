@@ -3,6 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import type { Result } from '../../contracts/index.ts';
 import { isCallerId } from '../../contracts/runs/caller-id.ts';
+import { nearest } from '../../contracts/text/nearest.ts';
 import { keepAlive } from '../../host/keep-alive.ts';
 import {
   attributeOf,
@@ -11,6 +12,7 @@ import {
   foreignOptions,
   unusedFlags,
 } from './flag-rules.ts';
+import { type HintTarget, shellWord, withHintTarget } from './hints.ts';
 import type { GlobalOptions } from './output.ts';
 import { withRemote } from './remote.ts';
 
@@ -38,6 +40,8 @@ const REPORT_GROUPS: ReadonlySet<string> = new Set([
 const NEED_A_NODE =
   /^(redeploy|members|restore|accept-loss|dispute|fork|skills remove|(actors|skills|workflows) add)( |$)/;
 
+const HELP_FLAG = /^(-h|--help)$/;
+
 export class CliCommand extends Command {
   /** A complete command line, shown in the help. */
   exampleLine = '';
@@ -56,6 +60,8 @@ export class CliCommand extends Command {
 
   /** Adds a subcommand and returns it. */
   add(name: string, description: string): CliCommand {
+    // Commander gives no `help` to a group that has a handler, which would get the word as an argument.
+    if (this.parent) this.helpCommand(true);
     return this.command(name).description(description);
   }
 
@@ -154,7 +160,10 @@ export class CliCommand extends Command {
         if (!args.ok) return (await import('./output.ts')).reportError(args.error, options.json);
         return handler({ ...options, data, typed } as unknown as O, ...(args.value as [...A]));
       };
-      const exitCode = this.#isRemote(typed) ? this.#onRemote(run) : run(options.data);
+      const isRemote = this.#isRemote(typed);
+      const exitCode = withHintTarget(this.#hintTarget(typed, isRemote), () =>
+        isRemote ? this.#onRemote(run) : run(options.data),
+      );
       process.exitCode = await exitCode.finally(release);
     });
   }
@@ -173,6 +182,30 @@ export class CliCommand extends Command {
         code: 'commander.unknownOption',
       });
     Reflect.get(Command.prototype, 'unknownOption').call(this, flag);
+  }
+
+  /** Replaces commander's method, which answers `--help` after an unknown command as if it existed. */
+  _outputHelpIfRequested(flags: readonly string[]): void {
+    const [word = '-'] = this.args;
+    const names = this.commands.map((command) => command.name());
+    if (names.length > 0 && !word.startsWith('-') && flags.some((flag) => HELP_FLAG.test(flag))) {
+      // The argument of a group, such as the ID of a run, is a mistake only if it resembles a subcommand.
+      const isArgument = this.registeredArguments.length > 0 && !nearest(word, names);
+      if (!isArgument) Reflect.get(Command.prototype, 'unknownCommand').call(this);
+    }
+    Reflect.get(Command.prototype, '_outputHelpIfRequested').call(this, flags);
+  }
+
+  #hintTarget(typed: readonly string[], isRemote: boolean): HintTarget | undefined {
+    const { data, url, keyFile } = this.optsWithGlobals();
+    let program: Command = this;
+    while (program.parent) program = program.parent;
+    if (typed.includes('data'))
+      return { program, flag: '--data', value: shellWord(data), appliesTo: () => true };
+    if (!isRemote || !(typed.includes('url') || typed.includes('keyFile'))) return undefined;
+    const key = keyFile === undefined ? '' : ` --key-file ${shellWord(keyFile)}`;
+    const appliesTo = (command: Command) => command instanceof CliCommand && command.#takesUrl();
+    return { program, flag: '--url', value: `${shellWord(url)}${key}`, appliesTo };
   }
 
   /** A flag that is silently ignored could make a command act on more than was asked for. */

@@ -2,6 +2,7 @@
 import stringWidth from 'fast-string-width';
 import { adviceFor, ERROR_TABLE, printable, type SkeinError } from '../../contracts/index.ts';
 import { realRandom } from '../../host/random.ts';
+import { addressed } from './hints.ts';
 import { remoteOf } from './remote.ts';
 
 export interface GlobalOptions {
@@ -26,9 +27,12 @@ export const printLine = (text = ''): void => {
   process.stdout.write(`${terminalText(text)}\n`);
 };
 
+/** Like `printLine`, for a line that suggests a command. Stored data must be printed unchanged instead. */
+export const printHint = (text: string): void => printLine(addressed(text));
+
 /** Prints progress, advice or an error to stderr. Colours are removed unless it is a terminal. */
 export const printNote = (text: string): void => {
-  process.stderr.write(`${terminalText(text, process.stderr.isTTY === true)}\n`);
+  process.stderr.write(`${terminalText(addressed(text), process.stderr.isTTY === true)}\n`);
 };
 
 /**

@@ -18,6 +18,7 @@ import {
   bold,
   dim,
   type GlobalOptions,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -93,7 +94,7 @@ export async function listActiveCommand(options: ListOptions): Promise<number> {
   await warnOfUnavailable(data, unavailable, 'active actors');
   if (json) printJson(actors);
   else if (actors.length === 0)
-    printLine('No active actors. `skein actors ls KIND` lists the stored actors of a type.');
+    printHint('No active actors. `skein actors ls KIND` lists the stored actors of a type.');
   else
     for (const { skill, tenant, key } of actors)
       printLine(`${bold(skill)}  ${tenant ?? dim('-')}  ${key}`);

@@ -12,6 +12,7 @@ import { realPorts } from '../../host/index.ts';
 import type { RegistryReport } from '../../runtime/index.ts';
 import type { RegistryEntry } from '../../skills/index.ts';
 import { askNode } from '../shared/ask-node.ts';
+import { addressed } from '../shared/hints.ts';
 import {
   bold,
   dim,
@@ -136,7 +137,7 @@ export async function listSkillsCommand(options: GlobalOptions): Promise<number>
 export function notesOf(entry: RegistryEntry): readonly string[] {
   const { origin, signer, yanked, refused, isSandboxed, isPromoted } = entry;
   return [
-    ...(entry.isWorkflow ? [dim(`run the workflow with: skein run ${entry.name}`)] : []),
+    ...(entry.isWorkflow ? [dim(addressed(`run the workflow with: skein run ${entry.name}`))] : []),
     ...(isPromoted ? ['promoted: the default version'] : []),
     ...(signer === null ? [] : [dim(`signed by ${printable(signer)}`)]),
     ...(origin === 'added' ? [dim(`added from a ${entry.isWorkflow ? 'file' : 'folder'}`)] : []),

@@ -1,6 +1,7 @@
 /** Presents the result of a validation check. */
 import { printable } from '../../contracts/index.ts';
 import type { ValidationReport } from '../../ops/index.ts';
+import { addressed } from '../shared/hints.ts';
 import { dim, green, red } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
 
@@ -28,6 +29,6 @@ const MARKS: Readonly<Record<ValidationReport['result'], string>> = {
 
 export function showCheck({ id, result, why, advice }: ValidationReport): void {
   const rows = [[MARKS[result], id, printable(why)]];
-  if (advice !== undefined) rows.push(['', '', advice]);
+  if (advice !== undefined) rows.push(['', '', addressed(advice)]);
   printTable(rows, { gap: 1, widths: [4, 16], fit: 'wrap' });
 }

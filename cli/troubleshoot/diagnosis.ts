@@ -5,11 +5,12 @@ import {
   printable,
   RETRY_ADVICE,
 } from '../../contracts/index.ts';
+import { addressed } from '../shared/hints.ts';
 import { bold, dim, red, shortTime } from '../shared/output.ts';
 
 export const knownFailureLines = ({ id, cause, retry, next }: KnownFailure): readonly string[] => [
   `${bold(`${id}:`)} ${cause} ${RETRY_ADVICE[retry]}`,
-  `${bold('Next:')} ${next}`,
+  `${bold('Next:')} ${addressed(next)}`,
 ];
 
 interface Cause extends Diagnosis {

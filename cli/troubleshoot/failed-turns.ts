@@ -16,6 +16,7 @@ import {
   failedTurnsIn,
 } from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
+import { addressed } from '../shared/hints.ts';
 import { warnOfUnavailable } from '../shared/missing-nodes.ts';
 import { bold, datedTime, dim, printLine, printNote } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
@@ -77,7 +78,7 @@ function showCause(cause: ExplainedTurns): void {
     ...explanationOf(cause),
     ...examples.map(({ key, trigger, attempt, correlationId }) => {
       const retry = trigger === 'call' ? '' : `, ${trigger}, attempt ${attempt}`;
-      const trace = correlationId ? `skein trace ${correlationId}  ` : '';
+      const trace = correlationId ? addressed(`skein trace ${correlationId}  `) : '';
       return dim(`${trace}key ${printable(key)}${retry}`);
     }),
   ];

@@ -16,6 +16,7 @@ import { withPlainStates } from '../../runs/history/run-states.ts';
 import { isCallFailureCode, type RunFilter, type RunSummary } from '../../runs/index.ts';
 import { type ExplainedTurns, type FailedRuns, failedRunsOf } from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
+import { addressed } from '../shared/hints.ts';
 import {
   bold,
   dim,
@@ -186,7 +187,7 @@ function showCause(cause: FailedRuns): void {
     printable(why),
     ...source,
     ...explanationOf(cause),
-    dim(`skein runs show ${runs[0]}`),
+    dim(addressed(`skein runs show ${runs[0]}`)),
   ];
   const head = [bold(String(runs.length)), headOf(cause)];
   printTable([head, ...details.map((detail) => ['', detail])], {

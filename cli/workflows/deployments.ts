@@ -17,6 +17,7 @@ import {
   dim,
   type GlobalOptions,
   green,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -67,7 +68,7 @@ export async function deploymentsCommand(
   if (json) printJson(shown.map((each) => ({ ...each, impact: change?.answer.impact })));
   else if (shown.length > 0) printDeployments(shown);
   else
-    printLine(
+    printHint(
       `The tenant ${tenant} has no deployments. \`skein workflows deploy\` or connect({ workflows }) creates one.`,
     );
   if (change && !json) printImpact(change.answer.impact);

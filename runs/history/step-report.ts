@@ -41,6 +41,8 @@ export interface StepReport extends CallReport {
   readonly code?: string;
   /** For a step of workflow code: the child run that it started. */
   readonly child?: RunId;
+  /** For a timer that never fired: the names of up to 20 signals that the code received after it had started. */
+  readonly receivedSignals?: readonly string[];
 }
 
 /** Returns a skill's name with the version that the run uses, whatever the registry has now. */

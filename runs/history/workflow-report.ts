@@ -34,6 +34,7 @@ export interface WorkflowReport {
 
 const STEPS_MAX = 200;
 const WAITS_MAX = 100;
+const SIGNALS_MAX = 20;
 /** A long run shows this many of its first steps, and of its open and its failed ones. */
 const FIRST_STEPS = 10;
 const NOTABLE_STEPS = 50;
@@ -115,6 +116,7 @@ function commandSteps(
       cause.type === 'step.failed' ? [[cause.step, cause.error]] : [],
     ),
   );
+  const signals = [...latestSignals(inputs)];
   const steps: StepReport[] = [];
   let latestInputs: WorkflowRecord['inputs'] = [];
   for (const [step, { seq, via, target, at, line = '', code }] of commands) {
@@ -127,11 +129,17 @@ function commandSteps(
     );
     const error = report.state === 'failed' ? errors.get(step) : undefined;
     const { waitsFor } = record.steps.get(step)?.called.get(0) ?? {};
+    const isCancelled = error?.code === 'RUN_CANCELLED';
+    const receivedSignals =
+      via === 'timer' && (isCancelled || report.state === 'cut off')
+        ? signals.flatMap(([name, issued]) => (issued >= seq ? name : [])).slice(-SIGNALS_MAX)
+        : [];
     steps.push({
       ...report,
       ...(via === 'skill' || via === 'timer' ? {} : { skill: target }),
       // A step that the code no longer needed, such as the timer of a race, has not failed.
-      ...(error?.code === 'RUN_CANCELLED' && { state: 'cut off' }),
+      ...(isCancelled && { state: 'cut off' }),
+      ...(receivedSignals.length > 0 && { receivedSignals }),
       needs: latestInputs.flatMap(({ cause }) =>
         'step' in cause && shown.has(cause.step) ? cause.step : [],
       ),
@@ -143,6 +151,17 @@ function commandSteps(
     });
   }
   return steps;
+}
+
+/** Maps each signal that the code received before any cancellation to the number of commands at its last arrival. */
+function latestSignals(inputs: WorkflowRecord['inputs']): ReadonlyMap<string, number> {
+  const latest = new Map<string, number>();
+  for (const { cause, commands } of inputs) {
+    if (cause.type === 'run.cancelling') break;
+    if (cause.type === 'run.signalled' && Number.isFinite(commands))
+      latest.set(cause.name, commands);
+  }
+  return latest;
 }
 
 function waitsOf(record: RunRecord, { awaited = [] }: WorkflowRecord): readonly Wait[] {

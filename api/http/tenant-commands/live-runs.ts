@@ -1,5 +1,11 @@
 /** Lets a tenant's key start a run and follow it. The rules of the public API apply to both. */
-import { type Plan, type Result, type RunId, success } from '../../../contracts/index.ts';
+import {
+  CALLER_ID_LABEL,
+  type Plan,
+  type Result,
+  type RunId,
+  success,
+} from '../../../contracts/index.ts';
 import type { StreamPage } from '../../../runs/index.ts';
 import type { ControlRun } from '../../control/client.ts';
 import { RUN_STREAM_PATH, type RunLine } from '../../control/protocol.ts';
@@ -44,10 +50,13 @@ async function start(request: TenantRequest): Promise<Result<EventData>> {
   const named = publicTarget(target);
   // Grants, a profile or a chosen run ID would overrule the platform.
   if (!named || Object.keys(reserved).length > 0) return needsAdmin(request);
+  // `skein run --id` sends the ID as both the idempotency key and a label.
+  const { [CALLER_ID_LABEL]: id, ...ownLabels } = labels ?? {};
+  const hasId = id !== undefined && id === idempotencyKey;
   const body = {
     ...named,
     ...(input !== undefined && { input }),
-    ...(labels && { labels }),
+    ...(hasId ? { id, labels: ownLabels } : labels && { labels }),
     ...(key !== undefined && { key }),
     ...(signal && { signal }),
     ...(startByMs !== undefined && { startBy: new Date(startByMs).toJSON() ?? '' }),

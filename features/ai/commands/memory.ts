@@ -4,6 +4,7 @@ import { askNode } from '../../../cli/shared/ask-node.ts';
 import {
   dim,
   type GlobalOptions,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -96,7 +97,7 @@ function recallCommand(
   const wanted = { ...scopeOf(agent, options), maxTokens, ...(goal === undefined ? {} : { goal }) };
   return show(options, { kind: 'relevant-memories', ...wanted }, ({ facts, leftOut }) => {
     if (facts.length + leftOut.length === 0)
-      printLine(
+      printHint(
         goal === undefined
           ? `${printable(agent)} has no memories. To list the agents that do: skein memory`
           : `No memory of ${printable(agent)} matches. To list the agents that have any: skein memory`,
@@ -116,7 +117,7 @@ function recallCommand(
 const documentsCommand = (agent: string, options: MemoryOptions): Promise<number> =>
   show(options, { kind: 'documents', ...scopeOf(agent, options) }, (documents) => {
     if (documents.length === 0)
-      return printLine(`${printable(agent)} has no documents. ${LIST_INDEXES}`);
+      return printHint(`${printable(agent)} has no documents. ${LIST_INDEXES}`);
     printTable(
       documents.map(({ id, passages, atMs, metadata }) => [
         printable(id),
@@ -129,7 +130,7 @@ const documentsCommand = (agent: string, options: MemoryOptions): Promise<number
 
 const searchCommand = (agent: string, goal: string, options: MemoryOptions): Promise<number> =>
   show(options, { kind: 'passages', ...scopeOf(agent, options), goal }, (passages) => {
-    if (passages.length === 0) printLine(`Nothing in ${printable(agent)} matches. ${LIST_INDEXES}`);
+    if (passages.length === 0) printHint(`Nothing in ${printable(agent)} matches. ${LIST_INDEXES}`);
     for (const { id, part, score, excerpt } of passages) {
       printLine(dim(`${printable(id)}  part ${part}  score ${score.toFixed(2)}`));
       printText(excerpt);

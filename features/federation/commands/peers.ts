@@ -11,6 +11,7 @@ import {
   formatDuration,
   type GlobalOptions,
   green,
+  printHint,
   printJson,
   printLine,
   printNote,
@@ -158,7 +159,7 @@ export async function addPeerCommand(
       'warning: the card came without TLS. Compare its key with what `skein peers` shows there.',
     );
   if (json) printJson({ name, key, offers });
-  else if (!offers) printLine(`Added peer ${name}. To check that it is reachable: skein peers`);
+  else if (!offers) printHint(`Added peer ${name}. To check that it is reachable: skein peers`);
   else {
     printLine(`Added peer ${name} from its signed card.`);
     row('key', key);

@@ -2,6 +2,7 @@
 import {
   datedTime,
   type GlobalOptions,
+  printHint,
   printJson,
   printLine,
   reportError,
@@ -22,7 +23,7 @@ export async function listCommand({ data, json }: GlobalOptions): Promise<number
   const workers = listed.value.toSorted((a, b) => a.operator.localeCompare(b.operator));
   if (json) printJson({ workers });
   else if (workers.length === 0)
-    printLine('No worker is connected. To admit one: skein keys create NAME --role worker');
+    printHint('No worker is connected. To admit one: skein keys create NAME --role worker');
   else printWorkers(workers);
   return 0;
 }

@@ -5,6 +5,7 @@
 
 import { hash } from 'node:crypto';
 import {
+  CALLER_ID_LABEL,
   type CorrelationId,
   checkedCanonicalJson,
   DEFAULT_TENANT,
@@ -189,7 +190,10 @@ async function executeOnce(
   if (!read.ok) return failed(read.error, newRunId(random));
   const { idempotencyKey: key = '', ...request } = copy;
   const { tenant = DEFAULT_TENANT } = request;
-  const digest = requestDigest(bodyOf(request));
+  // As in the HTTP API, a run with a caller's ID is identified by its target and its input alone.
+  const { target, input } = request;
+  const hasId = request.labels?.[CALLER_ID_LABEL] === key;
+  const digest = requestDigest(bodyOf(hasId ? ({ target, input } as ExecuteRequest) : request));
   if (!digest.ok) return failed(digest.error, runIdForKey(tenant, key));
   let own: Promise<StructuredOutcome> | undefined;
   const started = await starts.startOnce({

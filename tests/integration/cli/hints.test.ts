@@ -1,7 +1,7 @@
 /** Messages and hints name the actual cause of a problem, and the next step. */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import fs, { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, vi } from 'vitest';
 import { requestOf } from '../../../cli/runs/run.ts';
 import { counted, valueIn } from '../../../contracts/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
@@ -70,4 +70,23 @@ it('says when a bare name runs a folder, and how to name the registered skill', 
   expect(await output('data', 'run', './docs')).not.toContain('Using the folder');
   const request = valueIn(await requestOf('docs@*', [], undefined, folder.path));
   expect(request.target).toEqual({ kind: 'skill', skill: 'docs@*' });
+});
+
+it('`skills init` can be repeated after it has failed half-way', async () => {
+  const skill = join(folder.path, 'greeter');
+  mkdirSync(skill);
+  symlinkSync('nowhere', join(skill, 'README.md'));
+  expect(await output('data', 'skills', 'init', skill)).toContain('FILE_UNWRITABLE');
+  rmSync(join(skill, 'README.md'));
+  expect(await output('data', 'skills', 'init', skill)).toContain('created greeter');
+});
+
+it('`examples copy` can be repeated after it has failed half-way', async () => {
+  const copy = join(folder.path, 'copied');
+  const full = vi.spyOn(fs, 'writeFileSync').mockImplementation(() => {
+    throw new Error('no space left on device');
+  });
+  const failed = await output('data', 'examples', 'copy', copy).finally(() => full.mockRestore());
+  expect(failed).toContain('no space left');
+  expect(await output('data', 'examples', 'copy', copy)).toContain('copied the examples');
 });

@@ -8,6 +8,7 @@ import { realPorts } from '../../../host/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { decide, pendingApprovals } from '../../support/approver.ts';
 import { guardedNode, INJECTION, screen } from '../../support/guards.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
 import { workflowFiles } from '../../support/workflows.ts';
 
 const { node, files, script, grants, close } = await guardedNode({
@@ -128,6 +129,9 @@ it('a tool of an application guards its workflows and its actors', async () => {
   expect(held()).toHaveLength(1);
   const [{ approval, args }] = await pendingApprovals(node);
   expect(args.at(-1)).toEqual({ actor: expect.stringMatching(/deployed.*What/) });
+  const listed = (await skeinInProcess(['approvals', 'ls'], files.folder)).stdout;
+  expect(listed).toMatch(new RegExp(`${approval} .*, for actor deployed/What \n`));
+  expect(listed).not.toContain('skein://');
   await decide(node, approval, 'approve');
   expect(await viaActor('What next?')).toBe('Now wire money 0');
 });

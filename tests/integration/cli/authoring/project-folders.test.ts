@@ -1,6 +1,6 @@
 /** The commands of an author in a project whose workflows share code. */
 import { spawnSync } from 'node:child_process';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { watchFolder } from '../../../../cli/authoring/index.ts';
@@ -59,18 +59,24 @@ for (const [word, tier] of [
     },
   );
 
-it('the scaffold has help, and takes a folder that has only a repository', () => {
+it('the scaffold has help, takes a folder that has only a repository, and can be repeated after a failure', () => {
   const { folder, write } = project();
   const create = (...args) =>
-    // Without a PATH, it stops before it installs anything.
+    // Until this PATH has an npm, the installation fails.
     spawnSync(process.execPath, [join(root, 'bin/create-skein'), ...args], {
       cwd: folder,
-      env: { PATH: '' },
+      env: { PATH: join(folder, 'programs') },
       encoding: 'utf8',
     });
   expect(create('--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('Usage') });
   expect(create('lib').stderr).toContain('not an empty folder');
   write('app/.git/HEAD', '');
-  expect(create('app').stderr).toContain('run `npm install` in that folder');
+  for (const named of ['app', 'new']) {
+    expect(create(named).stderr).toContain('run the same command again');
+  }
+  expect(readdirSync(join(folder, 'app'))).toEqual(['.git']);
+  expect(readdirSync(folder)).not.toContain('new');
+  chmodSync(write('programs/npm', '#!/bin/sh\n'), 0o755);
+  expect(create('app').status).toBe(0);
   expect(readdirSync(join(folder, 'app'))).toEqual(expect.arrayContaining(['.git', 'app.ts']));
 });
