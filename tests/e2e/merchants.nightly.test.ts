@@ -8,7 +8,7 @@ import { jetStreamIn, startExternalNats } from '../support/external-nats.ts';
 import { startPostgres } from '../support/postgres.ts';
 import { installShop, startShop } from '../support/shop.ts';
 import { dataDir } from '../support/skein-command.ts';
-import { openBrowser, withChromium } from '../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../support/with-chromium.ts';
 import { withNats } from '../support/with-nats.ts';
 
 async function startAll(stack) {
@@ -66,7 +66,7 @@ withChromium("a merchant's automation", () => {
         await page.screenshot({ path: process.env.SKEIN_SCREENSHOT });
 
       const runsIn = async (tab, name) => {
-        await tab.locator('nav').getByText('Runs').click();
+        await openTab(tab, 'Runs');
         await tab
           .locator('tbody tr', { hasText: name })
           .filter({ hasText: /run-|order-/ })

@@ -9,7 +9,7 @@ import { startPostgres } from '../support/postgres.ts';
 import { startNginx, withNginx } from '../support/reverse-proxy.ts';
 import { installShop, startShop } from '../support/shop.ts';
 import { dataDir, root, skein, startSkeinUp } from '../support/skein-command.ts';
-import { openBrowser, withChromium } from '../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../support/with-chromium.ts';
 
 const manual = fs.readFileSync(join(root, 'docs/reference/http.md'), 'utf8');
 const [, location] = /```nginx\n([^`]+)```/.exec(manual);
@@ -69,7 +69,7 @@ withNginx('behind nginx', () => {
         (each) => each.status() >= 400 && each.url().startsWith(url) && failed.push(each.url()),
       );
       await page.goto(`${url}#key=${key}`);
-      await page.getByRole('link', { name: 'Runs', exact: true }).click();
+      await openTab(page, 'Runs');
       await page.locator(`a[href*="${id}"]`).first().click();
       await page.getByText('ada@shop.test').first().waitFor({ state: 'attached' });
       expect([page.url(), failed]).toEqual([`${url}/#/runs/${id}`, []]);

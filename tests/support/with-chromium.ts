@@ -1,7 +1,7 @@
 /** Browser tests use the `chromium` on the PATH. Without one they are skipped and listed. */
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { type Browser, chromium } from 'playwright-core';
+import { type Browser, chromium, type Page } from 'playwright-core';
 import { describe } from 'vitest';
 
 const { PATH = '', SKEIN_HIDDEN_PROGRAMS = '' } = process.env;
@@ -24,3 +24,18 @@ export const openBrowser = (): Promise<Browser> =>
       '--disable-component-update',
     ],
   });
+
+const SECTIONS = {
+  Work: ['Runs', 'Actors', 'Failures', 'Approvals'],
+  Code: ['Workflows', 'Schedules', 'Skills', 'Plan editor'],
+  Cluster: ['Nodes', 'Logs', 'Chaos'],
+};
+
+/** Opens a page of the console through its section, as a user does. */
+export async function openTab(page: Page, name: string): Promise<void> {
+  const [section] = Object.entries(SECTIONS).find(([, pages]) => pages.includes(name));
+  const link = (nav, name) =>
+    page.getByRole('navigation', { name: nav }).getByRole('link', { name });
+  await link('Sections', section).click();
+  await link('Pages', name).click();
+}

@@ -140,7 +140,7 @@ export function ActorListPage(props: { client: SkeinClient; kind: string; prefix
         </div>
         {hasSummaries && <LabelFilter labels={labels} onChange={filter} />}
         {actors.length > 0 && (
-          <table>
+          <table class="stacked">
             <TableHead columns={['Key', ...(hasSummaries ? ['Summary'] : []), 'Status', 'Node']} />
             <tbody>
               {actors.map(({ key, isActive, node, summary }) => (
@@ -151,7 +151,7 @@ export function ActorListPage(props: { client: SkeinClient; kind: string; prefix
                     </a>
                   </td>
                   {hasSummaries && (
-                    <td>
+                    <td class="whole">
                       {labelsIn(summary).map((label) => (
                         <button
                           key={label}
@@ -165,8 +165,12 @@ export function ActorListPage(props: { client: SkeinClient; kind: string; prefix
                       ))}
                     </td>
                   )}
-                  <td class={isActive ? '' : 'dim'}>{isActive ? 'active' : 'inactive'}</td>
-                  <td class="dim">{node}</td>
+                  <td data-name="Status" class={isActive ? '' : 'dim'}>
+                    {isActive ? 'active' : 'inactive'}
+                  </td>
+                  <td data-name="Node" class="dim">
+                    {node}
+                  </td>
                 </tr>
               ))}
             </tbody>

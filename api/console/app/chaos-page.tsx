@@ -212,7 +212,7 @@ export function ChaosPage({ client }: { client: SkeinClient }) {
             <li key={id}>
               <a href={`#/chaos/${id}`}>
                 <span class={`state ${stateOf(verdict)}`}>{verdict}</span>
-                <span class="plan">{title}</span>
+                <span class="title">{title}</span>
                 <span class="dim">{about.join(', ')}</span>
                 <span class="dim">{by}</span>
                 <span class="right dim">{ago(startedAt)}</span>
@@ -234,7 +234,7 @@ const share = (part: number, of: number): string =>
 function Statistics({ figures }: Pick<ExperimentView, 'figures'>) {
   return (
     <section class="card scrolls" aria-label="statistics">
-      <table>
+      <table class="stacked">
         <thead>
           <tr>
             {['', 'Count', 'Succeeded', 'Failed', 'Unknown', 'p50', 'p99'].map((title) => (
@@ -250,12 +250,16 @@ function Statistics({ figures }: Pick<ExperimentView, 'figures'>) {
                 <td>
                   {what === 'questions' ? 'node-to-node requests' : what} {when}
                 </td>
-                <td>{count}</td>
-                <td>{share(answered, count)}</td>
-                <td class={failed > 0 ? 'error' : 'dim'}>{failed}</td>
-                <td class={unknown > 0 ? 'waits' : 'dim'}>{unknown}</td>
-                <td>{span(p50Ms)}</td>
-                <td>{span(p99Ms)}</td>
+                <td data-name="Count">{count}</td>
+                <td data-name="Succeeded">{share(answered, count)}</td>
+                <td data-name="Failed" class={failed > 0 ? 'error' : 'dim'}>
+                  {failed}
+                </td>
+                <td data-name="Unknown" class={unknown > 0 ? 'waits' : 'dim'}>
+                  {unknown}
+                </td>
+                <td data-name="p50">{span(p50Ms)}</td>
+                <td data-name="p99">{span(p99Ms)}</td>
               </tr>
             ))}
         </tbody>

@@ -4,8 +4,6 @@ import { useContext } from 'preact/hooks';
 import type { SkeinClient } from 'skein/client';
 import { useQuery } from './session.ts';
 
-const EVERY_MS = 30_000;
-
 type Caller = Awaited<ReturnType<SkeinClient['caller']>>;
 
 /** A customer has a reader's or a runner's key of another tenant than the platform's own. */
@@ -14,8 +12,6 @@ const isCustomer = (caller: Caller | undefined): boolean =>
 
 /** What a customer's tenant has. */
 export interface Customer {
-  /** The pages that have nothing for it. The plan editor opens from the run of a plan. */
-  readonly emptyPages: ReadonlySet<string>;
   readonly hasExperiments: boolean;
 }
 
@@ -38,24 +34,7 @@ export function useCustomer(client: SkeinClient, caller: Caller | undefined): Cu
     0,
     [isForCustomer],
   );
-  const { value: has } = useQuery(
-    async () => {
-      if (!isForCustomer) return undefined;
-      const [skills, { types }, approvals] = await Promise.all([
-        client.skills(),
-        client.actorTypes(),
-        client.approvals(),
-      ]);
-      // The page Failures lists the failed turns of actors.
-      return { skills, actors: types, failures: types, waiting: approvals };
-    },
-    EVERY_MS,
-    [isForCustomer],
-  );
-  if (!isForCustomer) return undefined;
-  const optional = ['skills', 'actors', 'failures', 'waiting'] as const;
-  const emptyPages = new Set(['plans', ...optional.filter((page) => !has?.[page].length)]);
-  return { emptyPages, hasExperiments };
+  return isForCustomer ? { hasExperiments } : undefined;
 }
 
 /** Rewords a cause of the critical path. */

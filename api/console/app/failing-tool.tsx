@@ -42,6 +42,7 @@ export function FailingTool({ client }: { client: SkeinClient }) {
         {query.value?.map(({ run, error }) => (
           <li key={run.id} class="row">
             <a href={`#/runs/${run.id}`}>{run.plan}</a>
+            <span class="id dim">{run.id}</span>
             <span class="error">{error}</span>
             <span class="end dim">{ago(run.startedAt)}</span>
           </li>

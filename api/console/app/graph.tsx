@@ -29,7 +29,7 @@ export function Graph({ steps, show }: { steps: readonly Step[]; show?: (step: s
   );
   const [width, height] = [layout.width + 2 * MARGIN, layout.height + 2 * MARGIN];
   return (
-    <section class="card graph" aria-label="plan">
+    <section class="card graph" aria-label="graph of the steps">
       <svg width={width} height={height} role="img" aria-label={`${steps.length} steps`}>
         {layout.edges.map((edge) => (
           <path key={edge} d={edge} />

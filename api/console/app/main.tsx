@@ -15,6 +15,7 @@ import { HaltAll, Halts } from './halts.tsx';
 import { askForCredentials, finishLogin, isByProvider } from './login.ts';
 import { Login, TerminalLogin } from './login-page.tsx';
 import { LogsPage } from './logs-page.tsx';
+import { FOR_OPERATORS, Navigation, TITLES } from './navigation.tsx';
 import { NodePage } from './node-page.tsx';
 import { NodesPage } from './nodes-page.tsx';
 import { OverviewPage } from './overview-page.tsx';
@@ -31,22 +32,6 @@ import { TracePage } from './trace-page.tsx';
 import { WholeTracePage } from './whole-trace.tsx';
 import { WorkflowsPage } from './workflows-page.tsx';
 
-const PAGES = [
-  ['overview', 'Overview'],
-  ['runs', 'Runs'],
-  ['failures', 'Failures'],
-  ['workflows', 'Workflows'],
-  ['schedules', 'Schedules'],
-  ['waiting', 'Approvals'],
-  ['plans', 'Plans'],
-  ['skills', 'Skills'],
-  ['actors', 'Actors'],
-  ['nodes', 'Nodes'],
-  ['logs', 'Logs'],
-  ['chaos', 'Chaos'],
-] as const;
-const FOR_OPERATORS: ReadonlySet<string> = new Set(['nodes', 'logs', 'chaos']);
-
 function Page({
   client,
   route: [page = '', id, part, value = ''],
@@ -59,7 +44,7 @@ function Page({
   tenant: string | undefined;
 }) {
   const mayAct = role !== 'reader';
-  if (FOR_OPERATORS.has(page) && !canOperate(role))
+  if (FOR_OPERATORS.includes(page) && !canOperate(role))
     return (
       role && <p class="card">This page requires the operator role. Your key has the role {role}</p>
     );
@@ -157,13 +142,6 @@ function Page({
   }
 }
 
-/** The number of pending approvals, shown in the navigation. */
-function PendingCount({ client }: { client: SkeinClient }) {
-  const query = useQuery(() => client.approvals(), 10_000, []);
-  const count = query.value?.filter(({ state }) => state === 'waiting').length ?? 0;
-  return count === 0 ? null : <span class="count">{count}</span>;
-}
-
 function logOut(): void {
   askForCredentials();
   setSessionKey(null);
@@ -202,10 +180,7 @@ function Console({ client }: { client: SkeinClient }) {
   const isOperator = canOperate(role);
   const customer = useCustomer(client, caller.value);
   const [page, id] = [route[0] || 'overview', route[1]];
-  const title = PAGES.find(([name]) => name === page)?.[1] ?? 'Skein';
-  const tabs = PAGES.filter(([name]) =>
-    FOR_OPERATORS.has(name) ? isOperator : name === page || !customer?.emptyPages.has(name),
-  );
+  const title = TITLES[page] ?? 'Skein';
   const main = useRef<HTMLElement>(null);
   const isFirst = useRef(true);
   useEffect(() => {
@@ -214,11 +189,6 @@ function Console({ client }: { client: SkeinClient }) {
     if (!isFirst.current) main.current?.focus({ preventScroll: true });
     isFirst.current = false;
   }, [route.join('/')]);
-  // The tabs of operators appear only once the role is known.
-  useEffect(() => {
-    const tab = document.querySelector('nav [aria-current]');
-    tab?.scrollIntoView({ block: 'nearest', inline: 'center' });
-  }, [route.join('/'), isOperator]);
   return (
     <CustomerContext.Provider value={customer}>
       <button type="button" class="skip" onClick={() => main.current?.focus()}>
@@ -226,14 +196,7 @@ function Console({ client }: { client: SkeinClient }) {
       </button>
       <header class="top">
         <strong>Skein</strong>
-        <nav>
-          {tabs.map(([name, each]) => (
-            <a key={name} href={`#/${name}`} aria-current={page === name ? 'page' : undefined}>
-              {each}
-              {name === 'waiting' && <PendingCount client={client} />}
-            </a>
-          ))}
-        </nav>
+        {caller.value && <Navigation client={client} page={page} isOperator={isOperator} />}
         <span class="who row">
           {isOperator && <HaltAll client={client} />}
           {caller.value?.role === 'admin' && (

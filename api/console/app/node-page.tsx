@@ -36,14 +36,14 @@ function ThreadOf({ thread, share }: { thread: Thread; share: number | undefined
         </p>
       ))}
       {actors.length > 0 && (
-        <table>
+        <table class="stacked">
           <TableHead columns={['Actor', 'Queued messages', 'Processing']} />
           <tbody>
             {actors.map(({ address, waiting, doing, forMs, asked }) => (
               <tr key={address}>
                 <td>{shortOf(address)}</td>
-                <td>{waiting}</td>
-                <td>
+                <td data-name="Queued messages">{waiting}</td>
+                <td data-name="Processing">
                   {doing && `${doing}, for ${span(forMs)}`}
                   {asked.length > 0 && `; waiting for ${asked.map(shortOf).join(', ')}`}
                 </td>

@@ -2,7 +2,7 @@
 
 import type {
   AlertView,
-  RunSummaryView,
+  ListedRunView,
   RunTotalsView,
   SkeinClient,
   TenantHealthView,
@@ -174,7 +174,7 @@ function ClusterTiles({
 
 interface FailuresProps extends ScopeProps {
   readonly codes: RunTotalsView['codes'];
-  readonly latest: readonly RunSummaryView[];
+  readonly latest: readonly ListedRunView[];
 }
 
 function Failures({ codes, latest, scope }: FailuresProps) {
@@ -196,11 +196,12 @@ function Failures({ codes, latest, scope }: FailuresProps) {
       <section class="card" aria-label="Latest failures">
         <h2>Latest failures</h2>
         <ul class="plain lines">
-          {latest.map(({ id, plan, code, startedAt }) => (
+          {latest.map(({ id, callerId, plan, code, startedAt }) => (
             <li key={id} class="row">
               <a class="breaks" href={`#/runs/${id}`}>
                 {plan}
               </a>
+              <span class="id dim breaks">{callerId ?? id}</span>
               <span class="error">{code}</span>
               <span class="end dim">{ago(startedAt)}</span>
             </li>

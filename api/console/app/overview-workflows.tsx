@@ -33,7 +33,7 @@ export function BusiestWorkflows({ client, range, scope }: WorkflowsProps) {
     <section class="card" aria-label={title}>
       <h2>{title}</h2>
       <StaleNotice seen={query} />
-      <table class="plans">
+      <table class="busiest">
         <TableHead columns={['Name', 'Runs', 'Failed', 'Error rate', 'p95']} />
         <tbody>
           {workflows.slice(0, WORKFLOWS_SHOWN).map(({ workflow, runs, states, latencyMs }) => {

@@ -41,7 +41,7 @@ function RunRow({ run, selection, onSelect, onLabel }: RunTableProps & { run: Li
       <td class="of-state">
         <State run={run} />
       </td>
-      <td class="wraps of-plan">
+      <td class="wraps of-workflow">
         <a href={`#/runs/${id}`}>{plan}</a>{' '}
         {run.tenant && <small class="dim">of {run.tenant} </small>}
         {code && code !== CANCELLED && (
@@ -61,7 +61,7 @@ function RunRow({ run, selection, onSelect, onLabel }: RunTableProps & { run: Li
           </button>
         ))}
       </td>
-      <td class={`id dim optional ${run.callerId ? 'wraps' : ''}`} title={id}>
+      <td class={`id dim of-id ${run.callerId ? 'wraps' : ''}`} title={id}>
         {run.callerId ?? id}
       </td>
       <td class="right">
@@ -121,13 +121,13 @@ export function RunTable(props: RunTableProps) {
           <th scope="col" class="of-state">
             State
           </th>
-          <th scope="col" class="of-plan">
+          <th scope="col" class="of-workflow">
             Workflow
           </th>
           <th scope="col" class="optional">
             Labels
           </th>
-          <th scope="col" class="optional">
+          <th scope="col" class="of-id">
             Run ID
           </th>
           <SortHeader

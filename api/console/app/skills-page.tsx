@@ -171,18 +171,20 @@ function RecentRuns({ client, skill }: { client: SkeinClient; skill: SkillView }
 
 function Promotions({ skill }: { skill: SkillView }) {
   return (
-    <table>
+    <table class="stacked">
       <TableHead columns={['Version', 'Promoted', 'Correct', 'Reason']} />
       <tbody>
         {skill.promotions?.map(({ version, at, why, score }) => (
           <tr key={`${at} ${version}`}>
             <td>{version}</td>
-            <td title={at}>{ago(at)}</td>
-            <td>
+            <td data-name="Promoted" title={at}>
+              {ago(at)}
+            </td>
+            <td data-name="Correct">
               {score && `${score.correct} of ${score.examples}, up from ${score.correctBefore}`}
               {score?.operators && `, confirmed by ${Object.keys(score.operators).join(', ')}`}
             </td>
-            <td>{why}</td>
+            <td data-name="Reason">{why}</td>
           </tr>
         ))}
       </tbody>

@@ -203,7 +203,7 @@ function Kinds({ spans }: { spans: readonly SpanView[] }) {
   return (
     <section class="card scrolls" aria-label="Spans by type">
       <h2>Spans by type</h2>
-      <table>
+      <table class="stacked">
         <thead>
           <tr>
             {['', 'Count', 'Total', 'p99', 'Failed'].map((title) => (
@@ -218,10 +218,12 @@ function Kinds({ spans }: { spans: readonly SpanView[] }) {
             .map(({ kind, count, sum, p99, failed }) => (
               <tr key={kind}>
                 <td>{kind}</td>
-                <td>{count}</td>
-                <td>{lasting(sum)}</td>
-                <td>{lasting(p99)}</td>
-                <td class={failed > 0 ? 'error' : 'dim'}>{failed}</td>
+                <td data-name="Count">{count}</td>
+                <td data-name="Total">{lasting(sum)}</td>
+                <td data-name="p99">{lasting(p99)}</td>
+                <td data-name="Failed" class={failed > 0 ? 'error' : 'dim'}>
+                  {failed}
+                </td>
               </tr>
             ))}
         </tbody>

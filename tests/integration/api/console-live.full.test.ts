@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { connect } from '../../../entry/app.ts';
 import { startPlatform } from '../../support/tenants.ts';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 
 const SOURCE = `
 import { defineDurableActor } from 'skein/actor';
@@ -42,7 +42,7 @@ withChromium('the console', () => {
       page.screenshot({ path: join(process.env.SKEIN_SCREENSHOTS, `${name}.png`) });
     const keys = () => page.locator('tbody a').allTextContents();
     await page.goto(`${url}/#key=${key}`);
-    await page.getByRole('link', { name: 'Actors', exact: true }).click();
+    await openTab(page, 'Actors');
     await page.getByRole('link', { name: 'ticket', exact: true }).click();
     await page.getByRole('button', { name: 'status=closed' }).waitFor();
     expect(await keys()).toEqual(['t1', 't2']);

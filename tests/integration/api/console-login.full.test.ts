@@ -82,7 +82,7 @@ withChromium('the console', { timeout: 120_000 }, () => {
     held.world.configure();
     // The provider still knows the browser.
     await tab.button('Log in with').click();
-    await tab.page.getByRole('link', { name: 'Nodes', exact: true }).waitFor();
+    await tab.page.getByRole('link', { name: 'Cluster', exact: true }).waitFor();
   });
 
   it('tells a person without a role whom to ask', async () => {

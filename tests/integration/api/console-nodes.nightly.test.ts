@@ -12,7 +12,7 @@ import { freePort } from '../../support/ports.ts';
 import { greet } from '../../support/run-gateway.ts';
 import { skein, startSkein } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 import { withNats } from '../../support/with-nats.ts';
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const;
@@ -140,7 +140,7 @@ withChromium('the console', () => {
 
     it('filters the logs by node and level, and says whose lines are missing', async () => {
       await kill('gamma');
-      await page.getByRole('link', { name: 'Logs' }).click();
+      await openTab(page, 'Logs');
       await page.getByText('The lines of dead nodes are missing: gamma').waitFor();
       await page.getByLabel('Node', { exact: true }).selectOption('beta');
       await page.getByLabel('Level').selectOption('warn');

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { connect } from '../../../entry/app.ts';
 import { startCrm, startPlatform, workflowSource } from '../../support/tenants.ts';
 import { until } from '../../support/until.ts';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 
 const ORDERS = ['1001', '1002', '1003'];
 const DAY_MS = 86_400_000;
@@ -51,7 +51,7 @@ withChromium('the console', () => {
       process.env.SKEIN_SCREENSHOTS &&
       page.screenshot({ path: join(process.env.SKEIN_SCREENSHOTS, `${name}.png`) });
     await page.goto(`${url}/#key=${merchants.tea.key}`);
-    await page.getByRole('link', { name: 'Runs', exact: true }).click();
+    await openTab(page, 'Runs');
     await button('failed 3').click();
     await page.getByRole('link', { name: 'sync-order' }).first().click();
     await page.getByText('sent order tea/1003').waitFor();

@@ -12,7 +12,7 @@ import type { Schedule } from '../../../runs/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { greet, serveNode, startWaiting } from '../../support/run-gateway.ts';
 import { until } from '../../support/until.ts';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 import { runWorkflow, workflowFiles } from '../../support/workflows.ts';
 
 const leap: Schedule = {
@@ -286,7 +286,7 @@ withChromium('the console', () => {
       });
     await page.reload();
     await until('the active tab is visible', fits('nav [aria-current]'));
-    await page.getByRole('link', { name: 'Actors' }).click();
+    await openTab(page, 'Actors');
     await until('all cells are visible', fits('.stacked td'));
   });
 

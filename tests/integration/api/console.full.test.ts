@@ -20,7 +20,7 @@ import { loadSkillPackage, makeSignerKey } from '../../../skills/index.ts';
 import { keyText } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { until } from '../../support/until.ts';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 import { workflowFiles } from '../../support/workflows.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-console-'));
@@ -96,7 +96,7 @@ withChromium('the console', () => {
     expect(failed.state).toBe('failed');
     const { page, complaints: browserErrors } = await open();
     expect(page.url()).not.toContain(key);
-    await page.getByRole('link', { name: 'Runs', exact: true }).click();
+    await openTab(page, 'Runs');
     await page.getByRole('button', { name: 'failed' }).click();
     await page.getByRole('link', { name: /greetings/ }).click();
     await page.locator('.detail').getByText('Input', { exact: true }).waitFor();
@@ -331,7 +331,7 @@ withChromium('the console', () => {
     for (const name of [odd, ...numbered])
       await client.ask('basket', name, 'add', { item: 'cocoa', count: 3 });
     const { page, complaints: browserErrors } = await open(reader);
-    await page.getByRole('link', { name: 'Actors' }).click();
+    await openTab(page, 'Actors');
     await page.getByRole('columnheader', { name: 'Overloaded actor' }).waitFor();
     expect(await page.getByRole('columnheader', { name: 'Turns', exact: true }).count()).toBe(0);
     await page.getByRole('link', { name: 'basket' }).click();
@@ -381,11 +381,11 @@ withChromium('the console', () => {
     await page.getByRole('listitem').filter({ hasText: 'disk-slow' }).waitFor();
     await page.getByRole('button', { name: 'Start experiment' }).click();
     await page.getByText('under way').first().waitFor();
-    await page.getByRole('link', { name: 'Runs', exact: true }).click();
+    await openTab(page, 'Runs');
     await page.getByText('Faults are being injected').waitFor();
     await page.getByRole('button', { name: 'Stop all faults' }).click();
     await page.getByText('Faults are being injected').waitFor({ state: 'detached' });
-    await page.getByRole('link', { name: 'Chaos' }).click();
+    await openTab(page, 'Chaos');
     await page.getByRole('button', { name: 'Enable fault injection' }).click();
     await page.getByText('An operator stopped all faults').waitFor({ state: 'detached' });
     await page.getByRole('link', { name: /stopped/ }).click();

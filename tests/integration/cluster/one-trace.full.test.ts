@@ -8,7 +8,7 @@ import { freePort } from '../../support/ports.ts';
 import { dataDir, startSkeinGroup } from '../../support/skein-command.ts';
 import { chainTo, startTracedShop } from '../../support/traced-shop.ts';
 import { until } from '../../support/until.ts';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 import { withNats } from '../../support/with-nats.ts';
 
 const ORDERS = ['1', '2', '3', '4', '5', '6'];
@@ -92,7 +92,7 @@ withChromium('a cluster', () => {
       onTestFinished(() => browser.close());
       const page = await browser.newPage();
       await page.goto(`${url}/#key=${key}`);
-      await page.getByRole('link', { name: 'Runs', exact: true }).click();
+      await openTab(page, 'Runs');
       await page.getByRole('searchbox').fill(traceIdOf('1'));
       await page.getByRole('searchbox').press('Enter');
       await page.getByRole('link', { name: 'bank/1.book' }).click();

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 import { startCanary } from './canary.ts';
 import { removeFolders } from './shop.ts';
 
@@ -14,7 +14,7 @@ withChromium('the page of workflows', () => {
     const open = async (key: string) => {
       const page = await browser.newPage();
       await page.goto(`${url}/#key=${key}`);
-      await page.getByRole('link', { name: 'Workflows' }).click();
+      await openTab(page, 'Workflows');
       await page.getByRole('link', { name: '25% of 4' }).waitFor();
       return page;
     };

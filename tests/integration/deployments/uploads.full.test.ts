@@ -11,7 +11,7 @@ import { testWorkflow } from '../../../entry/testing.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 import { workflowNode } from '../../support/workflows.ts';
 import { ACTOR, built, folderWith, removeFolders, shop, WORKFLOW } from './shop.ts';
 
@@ -259,7 +259,7 @@ withChromium('the console', () => {
     await using browser = await openBrowser();
     const page = await browser.newPage();
     await page.goto(`${url}/#key=${key}`);
-    await page.getByRole('link', { name: 'Workflows' }).click();
+    await openTab(page, 'Workflows');
     await page.getByLabel('replicas').getByText('charge').waitFor();
     const rows = page.getByLabel('versions of shop').locator('tbody tr');
     expect(await rows.first().textContent()).toContain('current');

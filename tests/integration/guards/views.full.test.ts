@@ -7,7 +7,7 @@ import { realPorts } from '../../../host/index.ts';
 import { guardedNode } from '../../support/guards.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { until } from '../../support/until.ts';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 
 const { node, files, script, grants, close } = await guardedNode({
   http: { port: 0 },
@@ -51,7 +51,7 @@ withChromium('the console', () => {
     const browser = stack.adopt(await openBrowser(), (each) => each.close());
     const page = await browser.newPage({ viewport: { width: 1_100, height: 700 } });
     await page.goto(`${node.httpUrl}/#key=${key}`);
-    await page.getByRole('link', { name: 'Actors', exact: true }).waitFor();
+    await openTab(page, 'Actors');
     await page.goto(`${node.httpUrl}/#/runs/${runId}`);
     expect(await page.getByText('Guard screen').textContent()).toBe(
       `Guard screen in agent ${BLOCKED}`,

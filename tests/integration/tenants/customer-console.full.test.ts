@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { FAILING_SHOP } from '../../support/failing-shop.ts';
 import { startCrm, startPlatform, workflowSource } from '../../support/tenants.ts';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 import { failedRun } from './customers.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
@@ -59,7 +59,10 @@ withChromium("a customer's console", () => {
     expect(texts.join()).not.toMatch(
       /chaos|\bplans?\b|overhead|skill|replica|node|operator|sandbox/i,
     );
-    expect(await tabs()).toEqual(['Overview', 'Runs', 'Workflows', 'Schedules']);
+    expect(await tabs()).toEqual(['Overview', 'Work', 'Code', 'Runs']);
+    await open('workflows', 'current');
+    expect(await tabs()).toEqual(['Overview', 'Work', 'Code', 'Workflows']);
+    await open(`runs/${id}`, 'Time breakdown');
 
     await tenant.deploy({ files: filesWith(`return 'fixed';`) });
     await page.getByRole('button', { name: 'Retry with new code' }).click();
@@ -69,7 +72,7 @@ withChromium("a customer's console", () => {
 
   it('has the pages of actors once the tenant has some, and no actions on locked code', async () => {
     const { tenant, page, open, tabs } = await logIn('globex', FAILING_SHOP);
-    await page.getByRole('link', { name: 'Actors', exact: true }).waitFor();
+    await openTab(page, 'Actors');
     expect(await tabs()).toContain('Failures');
     for (const ending of ['return 1;', 'return 2;'])
       await tenant.deploy({ name: 'billing', files: filesWith(ending) }, { isLocked: true });

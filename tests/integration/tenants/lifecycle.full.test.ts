@@ -7,7 +7,7 @@ import { realPorts } from '../../../host/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { resultOf, startPlatform, workflowSource } from '../../support/tenants.ts';
 import { until } from '../../support/until.ts';
-import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { openBrowser, openTab, withChromium } from '../../support/with-chromium.ts';
 
 const ticks = [];
 const tools = { tick: { isPublic: true, run: (at) => ticks.push(at) } };
@@ -196,7 +196,7 @@ withChromium("the console with a customer's key", () => {
     const { key } = await tenant.createKey('web', { role: 'reader' });
     await using browser = await openBrowser();
     const page = await browser.newPage();
-    const open = (name) => page.locator('nav').getByRole('link', { name }).click();
+    const open = (name) => openTab(page, name);
     await page.goto(`${platform.app.url}/#key=${key}`);
     expect(await page.getByLabel('usage').locator('[data-name=Runs]').textContent()).toBe('1');
     await open('Workflows');
