@@ -5,8 +5,6 @@
  */
 
 import { resolve } from 'node:path';
-import { namesOfStored } from '../../actors/index.ts';
-import { parseVirtualAddress } from '../../cluster/index.ts';
 import { failure, printable, type Result } from '../../contracts/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import { askNode } from '../shared/ask-node.ts';
@@ -31,7 +29,7 @@ export async function listApprovalsCommand(options: GlobalOptions): Promise<numb
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) printJson(found.value);
   else if (found.value.length === 0) printLine('No approval requests.');
-  else for (const approval of found.value) printLine(lineOf(approval));
+  else for (const approval of found.value) printLine(await lineOf(approval));
   return 0;
 }
 
@@ -39,7 +37,7 @@ export async function showApprovalCommand(id: string, options: GlobalOptions): P
   const found = await showOf(id, options);
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) printJson(found.value);
-  else showApproval(found.value);
+  else await showApproval(found.value);
   return 0;
 }
 
@@ -67,7 +65,7 @@ export async function voteCommand(
     const why = 'the action that the node returned does not match its hash';
     return reportError(failure('APPROVAL_REFUSED', { approval: id, reason: why }).error, json);
   }
-  if (!json) showApproval(found.value);
+  if (!json) await showApproval(found.value);
   const ballot = { by, verdict, reason };
   const signature = Buffer.from(key.value.sign(voteBytes(found.value, ballot))).toString('base64');
   const vote: Vote = { approval: id, ...ballot, signature, idempotencyKey };
@@ -95,17 +93,19 @@ const at = (ms: number): string => new Date(ms).toISOString().slice(0, 19);
 const ARGUMENTS_SHOWN = 400;
 
 /** A guard adds the address of the actor whose turn it holds as the last argument. Returns it as `KIND/KEY`. */
-function actorOf({ call, args, askedBy }: ApprovalView): string | undefined {
+async function actorOf({ call, args, askedBy }: ApprovalView): Promise<string | undefined> {
   if (call !== 'guard.check' || askedBy !== undefined) return undefined;
+  const { namesOfStored } = await import('../../actors/index.ts');
+  const { parseVirtualAddress } = await import('../../cluster/index.ts');
   const address = parseVirtualAddress(Object(args.at(-1)).actor);
   if (!address.ok) return undefined;
   const { skill, key } = namesOfStored(address.value.kind, address.value.key);
   return printable(`${skill}/${key}`);
 }
 
-function lineOf(view: ApprovalView): string {
+async function lineOf(view: ApprovalView): Promise<string> {
   const { approval, state, risk, call, args, request, approvedBy, approversNeeded, askedBy } = view;
-  const actor = actorOf(view);
+  const actor = await actorOf(view);
   const { principal, resource } = request;
   const who = `${principal.name}@${principal.version} of tenant ${principal.tenant}`;
   const votes = `${approvedBy.length} of ${approversNeeded}`;
@@ -122,10 +122,10 @@ const runOf = (askedBy: string): string => printable(askedBy.split('/')[0] ?? ''
 /** Breaks at a fixed width, because JSON has few spaces. */
 const inPieces = (text: string): string => text.match(/.{1,78}/gu)?.join('\n  ') ?? text;
 
-function showApproval(view: ApprovalView): void {
+async function showApproval(view: ApprovalView): Promise<void> {
   const { request, args, call, approvedBy, approversNeeded, deniedBy, reason } = view;
   const { name, version, tenant, contentHash } = request.principal;
-  const actor = actorOf(view);
+  const actor = await actorOf(view);
   const rows: readonly (readonly [string, string])[] = [
     ['state', `${view.state}, ${view.risk} risk`],
     ['skill', `${name}@${version} of tenant ${tenant}, content ${contentHash.slice(0, 16)}`],
