@@ -75,6 +75,11 @@ export class TenantActors {
     await valueIn(await this.#opened()).placement.dropCopies(tenant, kind);
   }
 
+  /** Returns whether a type has stored data, whether or not a node hosts it. */
+  async isStored(kind: string): Promise<boolean> {
+    return (await valueIn(await this.#opened()).placement.storedKinds()).includes(kind);
+  }
+
   /** Returns the types that `erase` leaves out: no node hosts them, or their keys have no tenant. */
   async skippedKinds(): Promise<readonly string[]> {
     const { placement } = valueIn(await this.#opened());

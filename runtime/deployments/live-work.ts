@@ -18,7 +18,11 @@ import {
   needsCensus,
   versionsNeededBy,
 } from './impact.ts';
-import { impactOfRemovedKind, impactOfRemovedWorkflow } from './removal-impact.ts';
+import {
+  impactOfRemovedKind,
+  impactOfRemovedWorkflow,
+  impactOfUnreadKind,
+} from './removal-impact.ts';
 import { tryMigrations } from './sampled-migrations.ts';
 import { routeEvent } from './start-routing.ts';
 import type { DescribedVersion } from './state-conversions.ts';
@@ -144,6 +148,9 @@ export class LiveWork {
     { catalog, from, to, packages, isRamp }: Change,
     isNewKind: boolean,
   ): Promise<readonly DeploymentImpact[]> {
+    // In a dry run, no node hosts a kind that only the new code has.
+    const presence = isNewKind ? await this.#parts.actors().presenceOf(tenant, kind) : 'hosted';
+    if (presence !== 'hosted') return presence === 'stored' ? [impactOfUnreadKind(kind)] : [];
     const id = formatDeployment(to);
     const stored = await this.#parts.lookup.actorCode(tenant, catalog, kind);
     const skill = packages.get(kind);

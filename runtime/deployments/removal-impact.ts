@@ -25,6 +25,12 @@ export function impactOfRemovedKind(kind: string, census: Census): readonly Depl
   ];
 }
 
+/** A check cannot read the actors of a removed kind, because no node hosts them until new code is deployed. */
+export function impactOfUnreadKind(kind: string): DeploymentImpact {
+  const message = `Removed code may have left stored ${kind} actors, which this code would take over. They cannot be checked before the deploy, which reports on them.`;
+  return { kind: 'actor', name: kind, severity: 'warning', count: 0, message };
+}
+
 function pendingWork(
   actor: string,
   kind: 'reminder' | 'method',

@@ -218,6 +218,7 @@ export class NodeActors {
       versions: this.#versions,
       virtual: parts.virtual,
       hostDeployed: () => this.hostDeployed(),
+      isHostedHere: (type) => this.#kinds.has(type),
       isSharedKind: this.isSharedKind,
     });
   }
