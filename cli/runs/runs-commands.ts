@@ -184,7 +184,7 @@ export function addRuns(program: CliCommand): void {
     .formerly('--plan')
     .handle(apply('upgrade'));
   some('retry', 'Retry failed runs from the failed step')
-    .example(`skein runs retry --since 1h --new-code`)
+    .example(`skein runs retry --ended-since 1h --new-code`)
     .option('--since <time>', 'instead of IDs: all failed runs started after this time', timeSince)
     .option('--until <time>', 'only runs started before this time', timeSince)
     .option('--workflow <name>', 'only runs of this workflow', oneValue)

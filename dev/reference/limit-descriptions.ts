@@ -65,7 +65,11 @@ export const DESCRIBED_LIMITS: Readonly<
     webhookBodyBytes: ['The body of a webhook request', 'ARGUMENT_INVALID'],
     webhookDeliveries: ['Recent deliveries of a webhook', 'the oldest are deleted'],
     scheduleBytes: ["One of a tenant's schedules, with its input", 'ARGUMENT_INVALID'],
-    tenantSchedules: ['Schedules of a tenant, by default', 'TRIGGER_LIMIT_EXCEEDED'],
+    tenantSchedules: [
+      'Schedules of a tenant',
+      'TRIGGER_LIMIT_EXCEEDED',
+      "the tenant's quota `schedules`, up to 100,000",
+    ],
     tenantWebhooks: ['Webhooks of a tenant', 'TRIGGER_LIMIT_EXCEEDED'],
     tenantTriggerBytes: ["A tenant's schedules, or its waiting events", 'new ones are refused'],
     deploymentTextBytes: ['Source files that a node builds', 'SKILL_BUILD_FAILED'],
@@ -82,9 +86,12 @@ export const DESCRIBED_LIMITS: Readonly<
       'ARGUMENT_INVALID',
     ],
     tenantDeploymentBytes: ['The stored deployments of a tenant', 'DEPLOYMENT_REFUSED'],
-    tenantActorKinds: ['Actor kinds that only one tenant has deployed', 'DEPLOYMENT_REFUSED'],
+    tenantActorKinds: [
+      "Actor kinds in one tenant's stored deployments, without those that other tenants have deployed too",
+      'DEPLOYMENT_REFUSED',
+    ],
     deployedActorKinds: [
-      'Actor kinds that applications deploy, without those of customers',
+      'Actor kinds that applications deploy in the whole cluster, without those of customers',
       'DEPLOYMENT_REFUSED',
     ],
   },
@@ -238,13 +245,13 @@ export const DESCRIBED_LIMITS: Readonly<
       'Active runs per node, including those that wait for a call; at most one for each 128 KiB of heap',
       'the run is queued',
     ],
-    queuedRuns: ['Queued runs per node, and half as many per tenant', 'OVERLOADED'],
+    queuedRuns: ['Queued runs per node; one tenant may have half of them', 'OVERLOADED'],
     givenBytes: [
       'Memory for the inputs of runs that have not started or been queued yet',
       'OVERLOADED',
     ],
     waitingCalls: [
-      'Calls that wait for a slot, and half as many per tenant',
+      'Calls that wait for a free sandbox on a node; one tenant may have half of them',
       'SANDBOX_UNAVAILABLE',
     ],
     groupWaitingRuns: ['Runs that wait while no node of a group is ready', 'OVERLOADED'],

@@ -29,7 +29,8 @@ function outlineOf(file: string) {
 
 function entryOf(file: string, packagePath: string): string {
   const { title, summary, headings } = outlineOf(file);
-  const [sentence = ''] = /^.*?\.(?= [A-Z`*]|$)/.exec(summary) ?? [];
+  // A runbook begins with the alert that leads to it, which is not a sentence.
+  const [sentence = ''] = /^Alert: .*|^.*?\.(?= [A-Z`*]|$)/.exec(summary) ?? [];
   const isListed = headings.length > 0 && headings.length <= HEADINGS_MAX;
   const notes = [sentence, isListed ? `Sections: ${headings.join('; ')}.` : ''].join(' ').trim();
   return `- [${title}](${packagePath}${file})${notes && `: ${notes}`}`;

@@ -27,10 +27,16 @@ export interface CallOptions {
    * first, so the call still resolves if that has taken effect.
    */
   readonly signal?: AbortSignal;
-  /** Verifies the result of a sandboxed skill by re-execution, as in a plan. */
+  /**
+   * Verifies the result of a sandboxed skill by re-executing it from its effect log, which repeats no
+   * external effect. Set `replicas` and `quorum`, or `confidence`, or `operators`.
+   */
   readonly verify?: {
+    /** The number of executions, including the original: 2 to 9. */
     readonly replicas?: number;
+    /** How many executions must agree, at least 2. If they disagree, the call fails with VERIFICATION_DISAGREED. */
     readonly quorum?: number;
+    /** The probability, above 0 and up to 1, that a wrong result from another node is caught before it is used. */
     readonly confidence?: number;
     /** With `place: { worker: true }`: the number of operators whose workers must agree. */
     readonly operators?: number;

@@ -50,6 +50,8 @@ function introduction(lines: readonly Recorded[]): string {
 
 <!-- Generated from dev/bench/recorded.json by \`npm run bench -- --report\`. Do not edit. -->
 
+This page has measurements of throughput, latency and memory, with their method.
+
 Measured on ${machines}. Each suite names the commit at which it was measured, and its command, which needs a checkout of the repository.
 
 Results are medians, by default of five rounds in which Skein and its baselines take turns. A range is the lowest and the
