@@ -43,13 +43,14 @@ export async function runTurn(
   const { cause } = turn;
   const found = deps.find(turn.skill, turn);
   if (!found.ok) return found;
-  const { manifest } = found.value;
+  const { manifest, deployment } = found.value;
   const { version } = manifest;
   if (!manifest.actor) {
     const reason = `${turn.skill}@${version} exports no actor`;
     return failure('SKILL_REFUSED', { skill: turn.skill, reason });
   }
-  const unhandled = cause.kind === 'message' && checkMethod(manifest, turn.key, cause.type);
+  const unhandled =
+    cause.kind === 'message' && checkMethod(manifest, turn.key, cause.type, deployment);
   if (unhandled) return unhandled;
   const input: TurnInput = {
     ...turnInputOf(found.value, turn, state),

@@ -2,8 +2,10 @@
 import {
   awaitingCode,
   checker,
+  type DeploymentVersion,
   type Failure,
   failure,
+  formatDeployment,
   isPacked,
   nearest,
   type Result,
@@ -80,13 +82,16 @@ export function checkMethod(
   { name, version, actor: declared }: SkillManifest,
   key: string,
   type: string,
+  deployment?: DeploymentVersion,
 ): Failure | undefined {
   const { messages = {} } = declared ?? {};
   if (Object.hasOwn(messages, type)) return undefined;
   const near = nearest(type, Object.keys(messages));
   const [actor, behaviour] = [actorName(name, key), `${name}@${version}`];
   const details = { actor, type, behaviour, ...(near && { nearest: near }) };
-  const message = `actor ${actor} has no method ${printable(type, 200)} in version ${version}${near ? `; did you mean ${near}?` : ''}`;
+  // The version in the manifest of a deployed actor is generated, and means nothing to its author.
+  const shown = deployment ? formatDeployment(deployment) : version;
+  const message = `actor ${actor} has no method ${printable(type, 200)} in version ${shown}${near ? `; did you mean ${near}?` : ''}`;
   return { ok: false, error: { ...failure('MESSAGE_UNHANDLED', details).error, message } };
 }
 

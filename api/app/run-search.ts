@@ -27,7 +27,7 @@ export interface RunFilter {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The error code of a failed run. */
   readonly code?: string | undefined;
-  /** Run IDs: at most 1,000 for a job, which follows them to their continuations, and 500 for a list or a count. */
+  /** Run IDs, or the `id`s that runs were started with: at most 1,000 for a job, which follows them to their continuations, and 500 for a list or a count. */
   readonly ids?: readonly string[] | undefined;
   /** The range of the start time. It includes `since`, and excludes `until`. */
   readonly since?: Date | string | undefined;

@@ -96,6 +96,7 @@ async function askAsCaller(
     ...earlier,
     access: accessOf(caller),
     ...(isPlatform && { isPlatform }),
+    ...(caller.role === 'operator' && { isOperator: true }),
   });
   return isUnknownToNode(answer) ? node.post(path, earlier) : answer;
 }

@@ -1,10 +1,13 @@
 /** The filter that selects runs, for a list, a count and a job. */
 import Type, { type Static, type TSchema } from 'typebox';
 import {
+  CALLER_ID_LENGTH_MAX,
   DEPLOYMENT_LABEL,
   FILTER_STATES,
   failure,
+  isRunId,
   type Result,
+  runIdForKey,
   success,
 } from '../../contracts/index.ts';
 import type { RunSelection } from '../../runs/index.ts';
@@ -57,11 +60,19 @@ const fieldsWith = <Flag extends TSchema>(flag: (description: string) => Flag) =
     }),
   ),
   ids: Type.Optional(
-    Type.Array(Type.String({ pattern: '^run-[0-9a-f]{16}$', examples: ['run-8471ce0b5d3f9a26'] }), {
-      minItems: 1,
-      maxItems: 1_000,
-      description: 'Selects only these runs.',
-    }),
+    Type.Array(
+      Type.String({
+        minLength: 1,
+        maxLength: CALLER_ID_LENGTH_MAX,
+        examples: ['run-8471ce0b5d3f9a26'],
+      }),
+      {
+        minItems: 1,
+        maxItems: 1_000,
+        description:
+          "Selects only these runs, each by its run ID or by the `id` with which the caller's tenant started it.",
+      },
+    ),
   ),
   idPrefix: Type.Optional(
     Type.String({
@@ -146,7 +157,7 @@ export function selectionOf(filter: Filter, caller: Caller): Result<RunSelection
     label,
     labels: version ? [...(labels ?? []), `${DEPLOYMENT_LABEL}=${version}`] : labels,
     code: code?.toUpperCase(),
-    of: ids,
+    of: ids?.map((id) => (isRunId(id) ? id : runIdForKey(caller.tenant, id))),
     prefix: idPrefix?.replace(/^(run-)?/, 'run-'),
     ...started.value,
     endedSinceMs: ended.value.sinceMs,

@@ -64,7 +64,7 @@ export const PACKAGE_ERRORS = {
     'final',
   )<{ deployment: string }>(
     (d) => `the tenant has no deployment ${d.deployment}`,
-    'List the versions with `skein workflows deployments`. An unused version is deleted; deploy its code again, or retry the run with `--new-code`.',
+    'List the versions with `skein workflows deployments`, and give one in full. If a version was deleted because nothing used it, deploy its code again, or retry the run with `--new-code`.',
   ),
   DEPLOYMENT_REFUSED: row(
     'input',
@@ -73,7 +73,7 @@ export const PACKAGE_ERRORS = {
     'final',
   )<{ deployment: string; reason: string }>(
     (d) => `deployment ${d.deployment} was refused: ${d.reason}`,
-    'Nothing has changed. `skein workflows deployments` and `skein skills ls` show the names that are in use.',
+    'Nothing has changed. `skein workflows deployments` lists what is deployed, and `skein skills ls` the registered skills.',
   ),
   SKILL_BUILD_FAILED: row(
     'input',

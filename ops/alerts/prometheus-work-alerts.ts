@@ -8,11 +8,18 @@ const label = (name: string): string => `{{ $labels.${name} }}`;
 const OF_TENANT = `of tenant ${label('tenant')}`;
 const RUNBOOK = 'Follow skein runbook failing-work.';
 
+/**
+ * A node creates the series of a tool or a method at its first call, so the first sample may already hold a whole burst,
+ * which `increase` does not count. A series is new only if Prometheus was already scraping its node.
+ */
+const added = (series: string, window: string): string =>
+  `((${series} unless ${series} offset ${window}) and on (instance) skein_ready offset ${window}) or increase(${series}[${window}])`;
+
 /** Its value is the share of failures in the last minute or, failing that, in the last five. */
 function failing(metric: string, by: string, selector = ''): string {
   const over = (window: string, share: string): string => {
     const events = (outcome: string): string =>
-      `sum by (${by}) (increase(${metric}{${selector}outcome=~"${outcome}"}[${window}]))`;
+      `sum by (${by}) (${added(`${metric}{${selector}outcome=~"${outcome}"}`, window)})`;
     return `(${events('failed')} / ${events('ok|failed')} ${share} and ${events('failed')} >= ${FAILURES_MIN})`;
   };
   return `${over('1m', '>= 0.5')} or ${over('5m', `> ${FAILING_SHARE}`)}`;

@@ -20,6 +20,7 @@ import {
   failure,
   formatDeployment,
   isOutage,
+  type Json,
   keepNewest,
   type Outcomes,
   type Result,
@@ -208,13 +209,39 @@ export class ActorVersions {
       const stopped = first?.ok ? first.value.stopped : undefined;
       const hasRun = version === preferred && first && (!stopped || stopped.output);
       if (prepared.ok && hasRun) return undefined;
-      if (prepared.ok)
-        return this.#execute({ ...turn, deployed: await version.load() }, prepared.value, ctx);
+      if (prepared.ok) {
+        const other = { ...turn, deployed: await version.load() };
+        const ended = await this.#execute(other, prepared.value, ctx);
+        return preferred && version !== preferred
+          ? this.#summarised(ended, preferred, turn)
+          : ended;
+      }
       if (!awaitsCode(prepared.error)) this.#warnOfMigration(turn, version, prepared.error, ctx);
       // A state that cannot be migrated is no fault of the work, which waits for a deploy that can.
       if (route.downMigrations.length === 0) failed = awaitingCode(prepared.error);
       unreachable.push(version.shape.stateVersion);
     }
+  }
+
+  /**
+   * Searches use the labels of the preferred version, so an actor must not lose them to a turn of other code. The turn
+   * has had its effects by now, so it keeps its own labels if those cannot be derived.
+   */
+  async #summarised(
+    ended: Ended,
+    preferred: DescribedVersion,
+    turn: DurableActorTurn,
+  ): Promise<Ended> {
+    if (!ended.ok || ended.value.stopped || ended.value.erase) return ended;
+    const { summary: _, ...output } = ended.value;
+    const { state, version, stateVersion = 1 } = output;
+    if (stateVersion > preferred.shape.stateVersion) return ended;
+    const stored = { data: state as Json, version, stateVersion };
+    const derived = await resultOf(async () =>
+      valueIn(await this.conversions.summaryBy(preferred, turn, stored)),
+    );
+    if (!derived.ok) return ended;
+    return success(derived.value ? { ...output, summary: derived.value } : output);
   }
 
   /** The migration is tried again at each turn, so its failure is logged once for an actor and a version. */

@@ -161,6 +161,8 @@ export interface Rights {
   readonly access: ToolAccess;
   /** The sender is an admin who acts for a customer, so `access` is that of the customer's code. */
   readonly isPlatform?: boolean | undefined;
+  /** The sender has the role `operator`, which may choose among the stored versions of an application. */
+  readonly isOperator?: boolean | undefined;
 }
 
 /** Returns whether only the platform may change a deployment. */
@@ -214,5 +216,15 @@ export function refuseWeakerKey(
   const { access } = rights;
   const { versions = [] } = deploymentIn(catalog, id.name) ?? {};
   if (access !== 'public' || versions.every((each) => each.access === 'public')) return undefined;
-  return refused(id, 'only a key that serves tools, or an admin key, can change this deployment');
+  return refused(
+    id,
+    "its code can call the application's tools, so only a key that serves tools or an admin key can deploy, check or remove it. The role operator can also withdraw, promote, ramp and pin its stored versions",
+  );
 }
+
+/** The person on call must be able to roll back, which adds no code and so needs no access to tools. */
+export const refuseRollout = (
+  catalog: Catalog,
+  id: DeploymentVersion,
+  rights: Rights,
+): Failure | undefined => (rights.isOperator ? refuseLocked : refuseWeakerKey)(catalog, id, rights);

@@ -40,6 +40,7 @@ import {
   refuse,
   refused,
   refuseLocked,
+  refuseRollout,
   refuseWeakerKey,
   storedVersion,
   versionIn,
@@ -265,7 +266,7 @@ export class NodeDeployments {
       const before = await this.#parts.store.catalog(tenant);
       if (version !== null) await this.#keepEarlierFields(tenant, before, { name, version });
       const after = await this.#change(tenant, async (catalog) => {
-        refuse(refuseWeakerKey(catalog, { name, version: version ?? '' }, rights));
+        refuse(refuseRollout(catalog, { name, version: version ?? '' }, rights));
         existingDeployment(catalog, name).isPinned = version !== null;
         if (version === null) await this.#follow(tenant, catalog, name, running);
         else makeCurrent(catalog, await this.#named(tenant, catalog, { name, version }));
@@ -391,7 +392,7 @@ export class NodeDeployments {
     const named = await this.#named(tenant, catalog, id);
     const deployment = existingDeployment(catalog, name);
     const isCurrent = deployment.current === version;
-    const weaker = refuseWeakerKey(catalog, id, request);
+    const weaker = (hasContent(request) ? refuseWeakerKey : refuseRollout)(catalog, id, request);
     if (weaker && isCurrent && !withdraws && share === undefined) return;
     refuse(weaker);
     if (withdraws) {

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   type ActorCode,
+  adoptState,
   convertState,
   type DurableActorTurn,
   type KindDependencies,
@@ -64,6 +65,19 @@ export class StateConversions {
       state = next.value;
     }
     return success(state);
+  }
+
+  /** Returns the labels that a version would derive from a state that it can migrate. */
+  async summaryBy(
+    version: DescribedVersion,
+    actor: ActorId,
+    state: StoredActorState,
+  ): Promise<Result<StoredActorState['$summary']>> {
+    const migrated = await this.through(actor, state, [upTo(version)]);
+    if (!migrated.ok) return migrated;
+    const code = await codeOf(actor.tenant, actor.skill, version);
+    const record = await adoptState(code, actor.key, migrated.value.data, this.#deps);
+    return record.ok ? success(record.value.$summary) : record;
   }
 
   /** Returns whether steps that lead back to a state's own version lose nothing of it. */

@@ -19,10 +19,12 @@ const UsageQuery = Type.Partial(
 const RIGHTS = {
   access: Type.Optional(Type.Enum(TOOL_ACCESS)),
   isPlatform: Type.Optional(Type.Boolean()),
+  isOperator: Type.Optional(Type.Boolean()),
 };
-const rightsIn = ({ access = 'all', isPlatform }: Static<TObject<typeof RIGHTS>>) => ({
+const rightsIn = ({ access = 'all', isPlatform, isOperator }: Static<TObject<typeof RIGHTS>>) => ({
   access,
   isPlatform,
+  isOperator,
 });
 const Deploy = closed({
   ...DeployRequestSchema.properties,

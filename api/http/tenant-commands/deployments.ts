@@ -35,6 +35,7 @@ const change = (ending: string, ...operations: readonly string[]): TenantCommand
     const rights = {
       access: accessOf(caller),
       isPlatform: undefined,
+      isOperator: caller.role === 'operator' || undefined,
       ...(ending === '' && { isHosted: caller.isHosted }),
     };
     return node.post(pathOf(request, ending), { ...body, ...rights, by: nameOf(caller) });

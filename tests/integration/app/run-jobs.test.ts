@@ -191,3 +191,10 @@ it('follows a run ID to the latest continuation, and retries by the code of a ca
   const cancelled = { workflow: 'loop', code: 'RUN_CANCELLED' };
   expect(await selectedBy(acme.runs.retry(cancelled, { dryRun: true }))).toEqual([third.id]);
 });
+
+it('finds a run by the ID that it was started with, in its own tenant only', async () => {
+  const run = await acme.start('order', 'named', { id: 'order/17' });
+  await run.result().catch(() => undefined);
+  expect(await acme.runs.count({ ids: ['order/17', 'order/18'] })).toBe(1);
+  expect(await globex.runs.count({ ids: ['order/17'] })).toBe(0);
+});

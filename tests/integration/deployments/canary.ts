@@ -23,7 +23,7 @@ export async function startCanary() {
   const keys = new ApiKeys(dataDir, realPorts);
   const keyOf = (role) =>
     valueIn(keys.create({ name: role, tenant: 'default', role, expiresAtMs: null }));
-  const [runner, admin, reader] = ['runner', 'admin', 'reader'].map(keyOf);
+  const [runner, operator, admin, reader] = ['runner', 'operator', 'admin', 'reader'].map(keyOf);
   const node = await workflowNode({ dataDir, control: true, http: { port: 0 } });
   const app = await connect({ url: node.httpUrl, key: runner });
   const deploy = async (body: string, options = {}) =>
@@ -43,5 +43,13 @@ export async function startCanary() {
     await app.close();
     await node.close();
   };
-  return { app, dataDir, url: node.httpUrl, keys: { runner, admin, reader }, good, bad, stop };
+  return {
+    app,
+    dataDir,
+    url: node.httpUrl,
+    keys: { runner, operator, admin, reader },
+    good,
+    bad,
+    stop,
+  };
 }

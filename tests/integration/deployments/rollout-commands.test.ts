@@ -1,9 +1,10 @@
 /** How an operator compares, checks, ramps, promotes and withdraws versions with the CLI. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { connect } from '../../../entry/app.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { BROKEN_MIGRATION, startCanary } from './canary.ts';
-import { folderWith, removeFolders } from './shop.ts';
+import { folderWith, removeFolders, WORKFLOW } from './shop.ts';
 
 let canary: Awaited<ReturnType<typeof startCanary>>;
 const skein = (...args: string[]) => skeinInProcess(args, canary.dataDir);
@@ -74,4 +75,29 @@ test('a ramp, a promotion and a withdrawal take effect and are audited, unless t
     'deployment.ramped',
     'deployment.withdrawn',
   ]);
+});
+
+test('the role operator rolls back an application that has tools, but deploys nothing to it', async () => {
+  const { url, keys } = canary;
+  await using admin = await connect({ url, key: keys.admin });
+  await using operator = await connect({ url, key: keys.operator });
+  const code = (n) => ({
+    name: 'till',
+    files: { 'till.ts': `${WORKFLOW}export default workflow('till', async () => ${n});` },
+  });
+  const [first, second] = [await admin.deploy(code(1)), await admin.deploy(code(2))];
+  const till = (key, ...args) => {
+    vi.stubEnv('SKEIN_API_KEY', key);
+    return skein('workflows', 'deployments', 'till', ...args, '--url', url, '--json');
+  };
+  const refusal = expect.stringContaining('DEPLOYMENT_REFUSED');
+  expect((await till(keys.runner, '--withdraw', second.version)).stdout).toEqual(refusal);
+  expect((await till(keys.operator, '--remove')).stdout).toEqual(refusal);
+  await expect(operator.deploy(code(3))).rejects.toMatchObject({ code: 'DEPLOYMENT_REFUSED' });
+
+  const withdrawn = await till(keys.operator, '--withdraw', second.version);
+  expect(JSON.parse(withdrawn.stdout)).toMatchObject({ current: first.version });
+  const promoted = await operator.deployments.promote('till', second.version);
+  expect(promoted.current).toBe(second.version);
+  expect((await till(keys.operator, '--pin', first.version)).code).toBe(0);
 });

@@ -259,3 +259,26 @@ test.each([
   await until('it is handled', () => handled.some((text) => text.endsWith(change)));
   expect(handled.filter((text) => text.endsWith(change))).toEqual([`${version} ${change}`]);
 });
+
+test('a turn that an earlier version serves leaves the labels of the current one', async () => {
+  const acme = await tenant('labels');
+  await acme.deploy(
+    cart(
+      `state: () => ({ names: [] }), summary: ({ names }) => ({ names: String(names.length) }),
+      methods: { add: (state, name) => state.names.push(name) }`,
+      order('add'),
+    ),
+  );
+  const run = await acme.start('order', 'ada');
+  const { version } = await acme.deploy(
+    cart(`${MIGRATION}, summary: ({ items }) => ({ items: String(items.length) }),
+      downMigrations: { 2: ({ items }) => ({ names: items.map((name) => name.toLowerCase()) }) }`),
+  );
+  const { call } = acme.actor('cart', 'ada');
+  await call.put('TEA');
+  await run.signal('paid');
+  expect(await run.result()).toBe(2);
+  const { actors } = await acme.actors.list('cart', { labels: { items: '2' } });
+  expect(actors).toMatchObject([{ key: 'ada', summary: { items: '2' } }]);
+  await expect(call.nope()).rejects.toThrow(`no method nope in version main@${version}`);
+});

@@ -172,6 +172,20 @@ it.each<[string, Series, Expected]>([
     { 4: [], 9: ['SkeinTurnsFailing'], 19: [] },
   ],
   [
+    'a burst of failures that is the first sample of its series',
+    {
+      'skein_tool_attempts_total{tool="charge",outcome="failed"}': '_x10 6x10',
+      'skein_tool_attempts_total{tool="charge",outcome="ok"}': '_x10 0x10',
+      'skein_actor_turns_total{cause="call",method="a",outcome="failed"}': '_x10 6x10',
+    },
+    { 9: [], 12: ['SkeinToolFailing', 'SkeinTurnsFailing'], 17: [] },
+  ],
+  [
+    'no old failures of a node that Prometheus has just begun to scrape',
+    { 'skein_tool_attempts_total{tool="charge",outcome="failed"}': '600x10' },
+    { 2: [], 7: [] },
+  ],
+  [
     'a failing ingestion skill',
     { 'skein_tool_attempts_total{tool="file_parse",outcome="failed"}': '0x4 0+10x5' },
     { 4: [], 9: ['SkeinToolFailing', 'SkeinIngestionFastBurn', 'SkeinIngestionSlowBurn'] },
