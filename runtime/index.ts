@@ -143,7 +143,7 @@ export type {
   ClusterFailures,
 } from './queries/actor-browser.ts';
 export type { ActorPage } from './queries/actor-pages.ts';
-export { type FailedRuns, failedRunsOf } from './queries/failed-runs.ts';
+export { type FailedRuns, failedRunsOf, listFailedSince } from './queries/failed-runs.ts';
 export {
   type ExplainedTurns,
   explainTurns,

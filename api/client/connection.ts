@@ -1,5 +1,6 @@
 /** The nodes that a client talks to, and the credentials that it sends to them. */
 import { defaultFetch } from './default-fetch.ts';
+import { watchHandshakes } from './handshakes.ts';
 import {
   errorIn,
   invalidArgument,
@@ -112,7 +113,7 @@ export class Connection {
     // A WebSocket cannot send the header that names the tenant.
     this.transport = options.tenant === undefined ? transport : 'sse';
     this.#options = options;
-    this.queue = new RequestQueue(sibling?.queue);
+    this.queue = new RequestQueue(sibling?.queue, watchHandshakes(this.urls));
     if (!sibling) return;
     this.#current = sibling.#current;
     this.#learned = sibling.#learned;

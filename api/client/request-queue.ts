@@ -90,7 +90,7 @@ export class RequestQueue {
   readonly #lanes = new Map<string, Lane>();
   readonly #burstTurns = new LinkedQueue<Lane>();
   readonly #otherTurns = new LinkedQueue<Lane>();
-  readonly #window = new RequestWindow<Permit>();
+  readonly #window: RequestWindow<Permit>;
   #open = 0;
   #waiting = 0;
   #overloadedMs = Number.NEGATIVE_INFINITY;
@@ -101,7 +101,8 @@ export class RequestQueue {
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   /** `sibling` is the queue of another tenant of the same application. */
-  constructor(sibling?: RequestQueue) {
+  constructor(sibling?: RequestQueue, isConnecting: () => boolean = () => false) {
+    this.#window = new RequestWindow(isConnecting);
     this.#all = sibling ? sibling.#all : { open: 0, blocked: new Set() };
   }
 

@@ -13,12 +13,19 @@ export class RequestWindow<Request> {
   readonly #requests = new Map<Request, number>();
   #size = SIZE_MIN;
   #lowestLatencyMs = Number.POSITIVE_INFINITY;
+  readonly #isConnecting: () => boolean;
+
+  /** While `isConnecting`, requests are slow because they wait for connections, and more would only delay those. */
+  constructor(isConnecting: () => boolean) {
+    this.#isConnecting = isConnecting;
+  }
 
   /** Returns 0 if a request may be sent, and otherwise the time until one becomes slow. */
   waitMs(nowMs: number): number {
     for (const [request, sentMs] of this.#requests) {
       if (this.#requests.size < this.#size) break;
       if (sentMs + SLOW_MS > nowMs) return Math.ceil(sentMs + SLOW_MS - nowMs);
+      if (this.#isConnecting()) return SLOW_MS;
       this.#requests.delete(request);
     }
     return 0;
@@ -37,7 +44,7 @@ export class RequestWindow<Request> {
     this.#lowestLatencyMs = Math.min(this.#lowestLatencyMs, latencyMs);
     if (latencyMs > this.#lowestLatencyMs * QUEUEING)
       this.#size = Math.max(SIZE_MIN, this.#size - 1);
-    else if (this.#requests.size >= this.#size / 2) this.#size++;
+    else if (this.#requests.size >= this.#size / 2 && !this.#isConnecting()) this.#size++;
   }
 
   /** The next requests may be of another kind, or go to another node. */

@@ -3,7 +3,7 @@ import Type, { type Static } from 'typebox';
 import { closed, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { type RunReport, type RunSummary, withPlainStates } from '../../runs/index.ts';
-import { type FailedRuns, failedRunsOf } from '../../runtime/index.ts';
+import { type FailedRuns, failedRunsOf, listFailedSince } from '../../runtime/index.ts';
 import { DIAGNOSIS_FIELDS, GroupBySchema, WordingsSchema } from './diagnosis.ts';
 import { type Operation, operation } from './operation.ts';
 import { FILTER_PARAMETERS, selectionOf } from './run-filter.ts';
@@ -74,7 +74,7 @@ export const FAILED_RUNS: Operation = operation('listFailedRuns', {
       since: Type.Optional(
         Type.String({
           format: 'date-time',
-          description: 'Selects runs that started at or after this time. Default: a day ago.',
+          description: 'Selects runs that failed at or after this time. Default: a day ago.',
         }),
       ),
       workflow: FILTER_PARAMETERS.workflow,
@@ -94,13 +94,12 @@ export const FAILED_RUNS: Operation = operation('listFailedRuns', {
   handle: async ({ node, caller, query: { groupBy = 'message', limit = RUNS_MAX, ...filter } }) => {
     const selection = selectionOf({ ...filter, states: ['failed'] }, caller);
     if (!selection.ok) return selection;
-    const { tenant, sinceMs = realPorts.clock.wallMs() - DAY_MS } = selection.value;
-    const listed = await node.post<readonly RunSummary[]>('/v1/queries', {
-      kind: 'runs',
-      ...withPlainStates(selection.value),
-      sinceMs,
-      limit: limit + 1,
-    });
+    const { sinceMs = realPorts.clock.wallMs() - DAY_MS, ...others } = selection.value;
+    const { tenant } = others;
+    const query = { kind: 'runs', ...withPlainStates(others), limit: limit + 1 };
+    const listed = await listFailedSince(sinceMs, (period) =>
+      node.post('/v1/queries', { ...query, ...period }),
+    );
     if (!listed.ok) return listed;
     const read = async ({ runId: run }: RunSummary): Promise<Result<RunReport>> => {
       const found = await node.post<RunReport>('/v1/queries', { kind: 'run', run, tenant });

@@ -75,7 +75,7 @@ function selectionOfAction(action: JobAction, options: FilterActionOptions): Res
   const conditions = conditionsOf(options);
   if (Object.values(conditions).some((each) => each !== undefined))
     return selectionFor(action, { ...conditions, tenant: options.tenant }, '--state');
-  const example = action === 'retry' ? '--since 12h' : '--workflow NAME or --state open';
+  const example = action === 'retry' ? '--ended-since 12h' : '--workflow NAME or --state open';
   const expected = `run IDs, or a filter such as ${example}`;
   return failure('ARGUMENT_INVALID', { argument: 'ids', found: 'none', expected });
 }

@@ -62,7 +62,7 @@ function addFailures(program: CliCommand): void {
     .example('skein failures --since 12h')
     .option(
       '--since <time>',
-      'only runs started, and turns failed, after this time: a duration ago (12h) or a timestamp (default: 1d)',
+      'only runs and turns that failed after this time: a duration ago (12h) or a timestamp (default: 1d)',
       timeSince,
     )
     .option('--workflow <name>', 'filter by workflow', oneValue)

@@ -14,7 +14,12 @@ import {
 import { realPorts } from '../../host/index.ts';
 import { withPlainStates } from '../../runs/history/run-states.ts';
 import { isCallFailureCode, type RunFilter, type RunSummary } from '../../runs/index.ts';
-import { type ExplainedTurns, type FailedRuns, failedRunsOf } from '../../runtime/index.ts';
+import {
+  type ExplainedTurns,
+  type FailedRuns,
+  failedRunsOf,
+  listFailedSince,
+} from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import { addressed } from '../shared/hints.ts';
 import {
@@ -56,7 +61,6 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
   const { groupBy = json || options.rules ? 'message' : 'likeness' } = options;
   const filter = {
     ...withPlainStates({ states: ['failed'] }),
-    sinceMs,
     limit,
     ...(plan === undefined ? {} : { plan }),
   } as const;
@@ -75,7 +79,7 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
     printLine();
     showFailedTurns(turns.value, sinceMs);
   };
-  const causes = await causesOf(data, filter, groupBy);
+  const causes = await causesOf(data, filter, sinceMs, groupBy);
   // An operator's key counts the failures of all tenants, and reads only those of its own.
   if (!json && hasTurns && (await remoteCaller())?.role === 'operator') {
     const exitCode = await showCounts(data, sinceMs);
@@ -200,9 +204,12 @@ function showCause(cause: FailedRuns): void {
 async function causesOf(
   data: string,
   filter: Partial<RunFilter>,
+  sinceMs: number,
   grouping: Grouping,
 ): Promise<Result<readonly FailedRuns[]>> {
-  const found = await askJournals(data, { kind: 'runs', ...filter });
+  const found = await listFailedSince(sinceMs, (period) =>
+    askJournals(data, { kind: 'runs', ...filter, ...period }),
+  );
   const read = ({ runId }: RunSummary) => askJournals(data, { kind: 'run', run: runId });
   return found.ok ? success(await failedRunsOf(found.value, read, grouping)) : found;
 }

@@ -57,7 +57,13 @@ const nodeCountCheck: Check = {
     if (!status.cluster) return fail('the node is not in a cluster', advice);
     const alive = status.cluster.members.filter((member) => member.status === 'alive').length;
     const found = `${counted(alive, 'node is', 'nodes are')} running`;
-    return alive < REDUNDANT ? fail(found, advice) : ok(found);
+    if (alive < REDUNDANT) return fail(found, advice);
+    const dead = status.cluster.unreachable.length;
+    if (dead === 0) return ok(found);
+    return warn(
+      `${found}, and ${counted(dead, 'member is', 'members are')} dead`,
+      'Start them again, or remove them with `skein members remove --stopped`.',
+    );
   },
 };
 

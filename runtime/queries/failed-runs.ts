@@ -8,7 +8,7 @@ import {
   otherWordings,
   type Result,
 } from '../../contracts/index.ts';
-import type { RunReport, RunSummary } from '../../runs/index.ts';
+import type { RunFilter, RunReport, RunSummary } from '../../runs/index.ts';
 
 /** The failed runs that have one cause. */
 export interface FailedRuns extends Diagnosis {
@@ -34,6 +34,18 @@ type Report = Pick<RunReport, 'run' | 'failed' | 'error' | 'thrownAt' | 'thrownS
 type ReadReport = (run: RunSummary) => Promise<Result<RunReport>>;
 
 const CONCURRENCY = 16;
+
+/**
+ * Lists the runs that have failed since a time, however long ago they started. Until an upgrade is finalised, a cluster
+ * cannot search by end time, so the start time must do.
+ */
+export async function listFailedSince(
+  sinceMs: number,
+  list: (period: Partial<RunFilter>) => Promise<Result<readonly RunSummary[]>>,
+): Promise<Result<readonly RunSummary[]>> {
+  const ended = await list({ endedSinceMs: sinceMs });
+  return ended.ok || ended.error.code !== 'ARGUMENT_INVALID' ? ended : list({ sinceMs });
+}
 
 /** Takes the runs newest first, and returns their causes, most frequent first. */
 export async function failedRunsOf(

@@ -10,6 +10,7 @@ import { SkeinClient } from '../../../entry/client.ts';
 import { realPorts } from '../../../host/index.ts';
 import { THROWERS, THROWN_MESSAGES } from '../../support/failing-shop.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { until } from '../../support/until.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-explained-'));
 const runs: string[] = [];
@@ -171,4 +172,22 @@ it('explains a known failure by its ID, and a code with its playbook entry', asy
     playbook: { steps: expect.any(Array) },
   });
   expect((await skeinInProcess(['explain', 'agent-lop'], dataDir)).stderr).toContain('agent-loop');
+});
+
+it('lists a run that has failed in the period, although it started before', async () => {
+  const tenant = app.tenant('slow');
+  await tenant.configure({});
+  const source = `import { workflow } from 'skein/workflow';
+    export default workflow('trial', async (ctx) => { throw new Error(await ctx.signal('end')); });`;
+  await tenant.deploy({ files: { 'trial.ts': source } });
+  const run = await tenant.start('trial', null);
+  const startedMs = Date.parse((await run.status()).startedAt);
+  await until('the start is in the past', () => Date.now() > startedMs + 1);
+  const since = new Date(startedMs + 1).toISOString();
+  await run.signal('end', 'expired');
+  await expect(run.result()).rejects.toThrow('expired');
+
+  const causes = [{ runs: [run.id] }];
+  expect(await clientOf('slow', 'reader').failedRuns({ since })).toMatchObject({ causes });
+  expect(JSON.parse(await skein('failures', '--since', since, '--json'))).toMatchObject(causes);
 });

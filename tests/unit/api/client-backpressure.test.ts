@@ -1,4 +1,5 @@
 /** How the clients treat more calls than a node can take, on virtual time. */
+import { channel } from 'node:diagnostics_channel';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { CLIENT_LIMITS, RequestQueue } from '../../../api/client/request-queue.ts';
 import { connect } from '../../../entry/app.ts';
@@ -378,6 +379,24 @@ it('a full queue refuses a new call at once, but not a retry', async () => {
     message: expect.stringMatching(/500000 calls are waiting.*not delivered/),
   });
   await retry;
+});
+
+it('a burst opens no more connections while the handshakes of earlier ones are unfinished', async () => {
+  const connecting = { connectParams: new URL(url) };
+  const handshake = serial(50);
+  let idle = 0;
+  const { node, call } = nodeWith(async () => {
+    if (idle > 0) idle--;
+    else {
+      channel('undici:client:beforeConnect').publish(connecting);
+      await handshake();
+      channel('undici:client:connected').publish(connecting);
+    }
+    await sleep(20);
+    idle++;
+  });
+  expect((await outcomes(times(2_000, (key) => call(key)))).counts).toEqual({ ok: 2_000 });
+  expect(node.mostOpen).toBeLessThan(200);
 });
 
 it('an aborted wait leaves the queue', async () => {

@@ -16,6 +16,7 @@ async function shortcomings(changes) {
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const {
     members = [alive, alive, alive],
+    unreachable = [],
     replication = { configured: 3, current: 3 },
     info = { isAuthRequired: true, isTlsOffered: true },
     endpoints = { httpUrl: 'http://0.0.0.0:7420', hasLogin: true },
@@ -30,7 +31,7 @@ async function shortcomings(changes) {
   };
   if (backup) writeLastBackup(dataDir, backup);
   const status = {
-    cluster: { members, replication },
+    cluster: { members, unreachable, replication },
     setup: setupOf(options, { ...endpoints, publicUrl: options.publicUrl }),
     ...changes.status,
   };
@@ -45,6 +46,7 @@ async function shortcomings(changes) {
 it.each([
   ['nothing', {}, []],
   ['a suspect node', { members: [alive, alive, { status: 'suspect' }] }, ['fail node count']],
+  ['a dead member', { unreachable: ['n-4'] }, ['warn node count']],
   ['one copy', { replication: { configured: 1, current: 1 } }, ['fail data copies']],
   ['a copy that lags', { replication: { configured: 3, current: 2 } }, ['fail data copies']],
   ['an open NATS', { info: { isTlsOffered: true } }, ['fail nats access']],
