@@ -54,8 +54,8 @@ withNats.it('the cluster of the guide passes the checklist once it has a backup'
   const startNats = (at) => {
     const config = local(fileOf('/etc/nats/nats.conf'))
       .replace('server_name: nats-1', `server_name: nats-${at + 1}`)
-      .replace('10.0.0.5:4222', `127.0.0.1:${natsPort + at}`)
-      .replace('10.0.0.5:6222', `127.0.0.1:${routePort + at}`)
+      .replace(/(?<=^listen: ).*/m, `127.0.0.1:${natsPort + at}`)
+      .replace(/(?<=^ +listen: ).*/m, `127.0.0.1:${routePort + at}`)
       .replace('/var/lib/nats', JSON.stringify(join(home, `nats-${at}`)))
       .replace('NODE_PUBLIC_KEY', node.getPublicKey())
       .replace('RESTORE_PUBLIC_KEY', restore.getPublicKey());

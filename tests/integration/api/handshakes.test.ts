@@ -23,7 +23,7 @@ it('sees the unfinished TLS handshakes of fetch, for the URLs of a client only',
   onTestFinished(() => void server.close());
   const url = `https://localhost:${server.address().port}/skein`;
   const isConnecting = watchHandshakes([url]);
-  const isOtherConnecting = watchHandshakes(['https://localhost:1', '/']);
+  const isOtherConnecting = watchHandshakes([url.replace('https:', 'http:'), '/']);
 
   const requests = Promise.allSettled(Array.from({ length: 20 }, () => fetch(url)));
   await until('all requests have connected', () => sockets.length === 20);
