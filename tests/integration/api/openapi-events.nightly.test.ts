@@ -6,6 +6,7 @@ import { outageBeforeEffect, valueIn } from '../../../contracts/index.ts';
 import { startExampleNode } from '../../../dev/api-examples/example-node.ts';
 import { Recorder } from '../../../dev/api-examples/recorder.ts';
 import { writeFileDurably } from '../../../store/index.ts';
+import { SCREEN } from '../../support/guards.ts';
 import { dataIn, document, routes, violations } from '../../support/openapi.ts';
 import { startPeerCluster } from '../../support/peer-clusters.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -95,10 +96,12 @@ withNats.it('every public event matches `RunEvent`', { timeout: 300_000 }, async
   const ask = {
     id: 'ask',
     skill: 'ask_model',
-    input: { model: 'small', prompt: 'Hi.', stream: true },
+    input: { model: 'small', prompt: 'Greet ada@example.com.', stream: true },
   };
+  valueIn(await example.node.register(SCREEN));
   const plan = {
     plan: 'transient',
+    guards: ['screen'],
     grants: { log: true, llm: { models: ['small'] } },
     steps: [greet('log'), ask],
   };
