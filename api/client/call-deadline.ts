@@ -8,13 +8,18 @@ export interface CallDeadlineParts {
   readonly timeoutMs: number;
   /** The deadline is never later than this long after `startMs`. */
   readonly longestMs: number;
-  /** A call that was refused as overloaded is not sent again this close to its deadline. */
+  /** A call that was refused as overloaded or unreachable is not sent again this close to its deadline. */
   readonly replyMs: number;
   readonly queue: Pick<RequestQueue, 'answeredMs' | 'overloadedMs' | 'retries'>;
   readonly lane: Permit['lane'];
 }
 
 const TOO_MANY_REQUESTS = 429;
+/** After these errors the outcome is certain, which a last attempt without time for a reply would spoil. */
+const NOT_PROCESSED: ReadonlySet<string | undefined> = new Set([
+  'OVERLOADED',
+  'VIRTUAL_UNREACHABLE',
+]);
 
 export class CallDeadline {
   readonly #parts: CallDeadlineParts;
@@ -33,7 +38,7 @@ export class CallDeadline {
   async awaitRetry(failure: Error, failures: number): Promise<boolean> {
     const { queue, replyMs } = this.#parts;
     const error = failure instanceof SkeinHttpError ? failure : undefined;
-    const marginMs = error?.code === 'OVERLOADED' ? replyMs : 0;
+    const marginMs = NOT_PROCESSED.has(error?.code) ? replyMs : 0;
     this.#postpone(error);
     for (;;) {
       const delayMs = backoffMs(failures) + Math.min(error?.retryAfterMs ?? 0, this.leftMs / 2);

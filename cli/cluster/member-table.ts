@@ -27,7 +27,11 @@ export function shownState(state: string, troubles: readonly string[] = []): str
 export const shownMemberState = (member: ClusterNode): string =>
   shownState(memberState(member), member.overview?.troubles);
 
-export function memberLines(members: readonly ClusterNode[]): readonly string[] {
+/** `isCutOff` says that the node which has listed them has no connection to NATS. */
+export function memberLines(members: readonly ClusterNode[], isCutOff = false): readonly string[] {
+  const unreachable = isCutOff
+    ? 'may be running. A node cannot see the others without NATS'
+    : addressed('unreachable. If it is gone for good, run `skein members remove`');
   const rows = members.map((member) => {
     const { uptimeMs, activity } = member.overview ?? {};
     return [
@@ -45,7 +49,7 @@ export function memberLines(members: readonly ClusterNode[]): readonly string[] 
     problems: overview
       ? [...overview.troubles, ...overview.warnings]
       : status === 'dead'
-        ? [addressed('unreachable. If it is gone for good, run `skein members remove`')]
+        ? [unreachable]
         : [problem ?? []].flat(),
   }));
   return [

@@ -50,6 +50,7 @@ type Status = NodeStatus | (GroupStatus & { readonly waitingRuns: number });
 
 const REFRESH_MS = 1_000;
 const POLL_MS = 250;
+const STARTING = 'the node is starting';
 /** Waiting does not help against these. */
 const REFUSALS: ReadonlySet<string> = new Set(['API_KEY_REFUSED', 'ROLE_MISSING']);
 
@@ -90,16 +91,27 @@ async function readyWithin(client: ControlClient, path: string, waitMs: number):
   for (;;) {
     const status = await client.get<Status>(path);
     const isReady = status.ok && (await isReadyNow(status.value, (node) => statusOf(client, node)));
-    if (isReady && (await doMembersRespond(client))) return true;
-    if (!status.ok && REFUSALS.has(status.error.code)) return false;
-    if (realPorts.clock.monotonicMs() >= endMs) return false;
+    const isLate = realPorts.clock.monotonicMs() >= endMs;
+    const isSettled = isReady && (isLate || !mayBeRestarting(status.value));
+    if (isSettled && (await doMembersRespond(client))) return true;
+    if (isLate || (!status.ok && REFUSALS.has(status.error.code))) return false;
     await sleep(realPorts.timers, POLL_MS);
   }
 }
 
+/**
+ * Behind a load balancer, another node answers while the restarted one is still down. A member that has just
+ * left may also never return, so the wait for it ends without a failure.
+ */
+const mayBeRestarting = (status: Status): boolean =>
+  remoteOf() !== undefined && !('nodes' in status) && Boolean(status.cluster?.justLeft?.length);
+
 /** A dead member does not count, because it may never return. */
 const doMembersRespond = async (client: ControlClient): Promise<boolean> =>
-  (await clusterNodesOf(client)).every((member) => memberState(member) !== 'unresponsive');
+  (await clusterNodesOf(client)).every(
+    (member) =>
+      memberState(member) !== 'unresponsive' && !member.overview?.troubles.includes(STARTING),
+  );
 
 /**
  * Returns whether `--wait` is satisfied. After an outage, nodes are ready before membership has
@@ -152,12 +164,15 @@ function clusterLines(
   const ready = states.filter((state) => state === 'ready').length;
   const guests = states.filter((state) => state === 'guest').length;
   const counts = `${ready} of ${counted(members.length - guests, 'node')} ready`;
-  const connection = cluster?.isConnected ? '' : red(' is disconnected');
-  const name = names.get(node) ?? node;
+  const isCutOff = !cluster?.isConnected;
+  const connection = isCutOff ? red(' is disconnected') : '';
+  // Behind a load balancer, the members may come from another node than the status. Without NATS, only that one has an overview.
+  const [viewer, ...others] = members.filter(({ overview }) => overview);
+  const name = isCutOff && viewer && others.length === 0 ? viewer.name : (names.get(node) ?? node);
   return [
     `${bold(`cluster ${cluster?.name}`)}  ${counts}${guests > 0 ? `, ${counted(guests, 'guest')}` : ''}`,
     `  ${wrap(`seen from ${name}, NATS at ${cluster?.nats}${connection}`, 4)}`,
-    ...memberLines(members),
+    ...memberLines(members, isCutOff),
     ...partitionLines(partitions, 2, names),
     ...replicationLines(cluster?.replication, 2),
     ...differenceLines(differences, 2),

@@ -147,7 +147,7 @@ export const STATE_ERRORS = {
   ),
   VIRTUAL_UNREACHABLE: undelivered<{ actor: string; tries: number; reason: string }>(
     (d) => `virtual actor ${d.actor} could not be reached in ${d.tries} attempts: ${d.reason}`,
-    'The message was not processed, so a retry is safe. If the actor’s node has just failed, use a longer timeout: its lease must expire first.',
+    'The message was not processed, so a retry is safe. If the actor’s node has just failed, use a longer timeout: its lease must expire first. If it persists, `skein status` shows whether NATS or a node is unavailable.',
   ),
   ACTOR_OVERLOADED: row(
     'delivery',

@@ -18,6 +18,9 @@ export interface NodeClusterParts
   readonly activeRuns: () => number;
 }
 
+/** A member that has been stopped for longer than this is probably not being restarted. */
+const RESTART_MS = 60_000;
+
 /** Combines a node's connections, gossip membership and delegation actors. */
 export class NodeCluster {
   readonly #cluster: Cluster;
@@ -31,6 +34,8 @@ export class NodeCluster {
    * incarnation.
    */
   #takesWork = false;
+  /** When each member left that has not returned. */
+  readonly #leftMs = new Map<NodeId, number>();
   readonly delegation: NodeDelegation;
 
   constructor(cluster: Cluster, parts: NodeClusterParts) {
@@ -154,6 +159,8 @@ export class NodeCluster {
       onGone: delegation.memberGone,
       onChange: (member) => {
         this.#presence?.observe(member);
+        if (member.status === 'left') this.#leftMs.set(member.node, system.clock.monotonicMs());
+        else this.#leftMs.delete(member.node);
         onChange?.(member);
       },
     });
@@ -177,8 +184,15 @@ export class NodeCluster {
       ...status,
       replication,
       unreachable: this.dead(),
+      justLeft: this.#justLeft(),
       delegation: await this.delegation.status(),
     };
+  }
+
+  #justLeft(): readonly NodeId[] {
+    const sinceMs = this.#parts.system.clock.monotonicMs() - RESTART_MS;
+    for (const [node, atMs] of this.#leftMs) if (atMs < sinceMs) this.#leftMs.delete(node);
+    return [...this.#leftMs.keys()].filter((node) => this.#parts.operatorOf(node));
   }
 
   /** Announces that the node leaves, and closes the main thread's connections. */

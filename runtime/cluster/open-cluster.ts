@@ -162,6 +162,8 @@ export interface ClusterStatus {
   readonly members: readonly MemberReport[];
   /** The members that stopped without leaving, and have neither returned nor been removed. */
   readonly unreachable: readonly NodeId[];
+  /** The members that stopped gracefully within the last minute, as in a restart. Earlier releases omit it. */
+  readonly justLeft?: readonly NodeId[];
   /** The Lifeguard local health score, from 0 (healthy) to 8. Null while it is unknown. */
   readonly doubt: number | null;
   /** How reliably each other node answers this node's probes. */

@@ -12,6 +12,15 @@ import { actorsOfGroup, anyNode, oneNode } from '../group-queries.ts';
 import { ACTOR_CALLS_PATH, CLIENT_EVENTS_PATH, CONNECTIONS_PATH } from '../protocol.ts';
 import { ApiCall, after, closed, get, post, type Route, text, viewer } from './route.ts';
 
+/** A client allows this much for the way to the node and back, so a shorter delay needs no correction. */
+const NEGLIGIBLE_MS = 100;
+
+/** Authorization waits for the audit log during an outage. The node must still answer before its client gives up. */
+const afterDelay = (message: ActorMessage, delayMs: number): ActorMessage =>
+  delayMs < NEGLIGIBLE_MS || !Number.isInteger(message?.timeoutMs)
+    ? message
+    : { ...message, timeoutMs: Math.max(1, Number(message.timeoutMs) - Math.floor(delayMs)) };
+
 const ActorSearch = closed({
   ...viewer,
   kind: text(),
@@ -118,10 +127,12 @@ export const ACTOR_ROUTES: readonly Route[] = [
     }),
     {
       node: async (node, { body: { call, message, correlationId } }) => {
+        const { clock } = node.system;
+        const startMs = clock.monotonicMs();
         const permitted = await node.query({ kind: 'permit', ...call });
-        return permitted.ok
-          ? node.askExposed(message as ActorMessage, undefined, correlationId)
-          : permitted;
+        if (!permitted.ok) return permitted;
+        const timed = afterDelay(message as ActorMessage, clock.monotonicMs() - startMs);
+        return node.askExposed(timed, undefined, correlationId);
       },
       group: oneNode,
     },

@@ -399,6 +399,14 @@ it('a burst opens no more connections while the handshakes of earlier ones are u
   expect(node.mostOpen).toBeLessThan(200);
 });
 
+it('a call that no node could deliver does not end in doubt through a last hurried attempt', async () => {
+  const { call } = nodeWith(async ({ timeoutMs }) => {
+    await sleep(Math.max(timeoutMs, 1_000));
+    return problem('VIRTUAL_UNREACHABLE', 503);
+  });
+  expect((await outcomes([call('a')])).counts).toEqual({ VIRTUAL_UNREACHABLE: 1 });
+});
+
 it('an aborted wait leaves the queue', async () => {
   const queue = new RequestQueue();
   const lane = { name: 'hot', limit: 1 };

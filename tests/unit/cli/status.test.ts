@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { expect, it } from 'vitest';
+import { memberLines } from '../../../cli/cluster/member-table.ts';
 import { partitionLines } from '../../../cli/cluster/node-status.ts';
 import { groupLines, isReadyNow } from '../../../cli/cluster/status.ts';
 import { skeinError } from '../../../contracts/index.ts';
@@ -178,4 +179,10 @@ it('shows the partitions of each node, those without an owner, and the storage',
   expect(text).toContain('without an owner: 3, 9');
   expect(text).toContain('storage: 8 GiB of 10 GiB used, 80 %');
   expect(text).toContain('warning: it is filling up');
+});
+
+it('does not advise removing the members that a node cannot see without NATS', () => {
+  const dead = [{ name: 'n2', node: 'n-2', status: 'dead', isOwn: true, overview: null }];
+  expect(memberLines(dead).at(-1)).toContain('skein members remove');
+  expect(memberLines(dead, true).at(-1)).toContain('n2: may be running');
 });

@@ -34,7 +34,11 @@ function cluster({ isStrict = false } = {}) {
     ports: { ...realPorts, clock },
     log: { info: ignore, warn: ignore },
     format: () => facts.format,
-    actors: () => ({ versions: { describe: async () => [] }, census: async () => [] }),
+    actors: () => ({
+      versions: { describe: async () => [] },
+      presenceOf: async () => 'hosted',
+      census: async () => [],
+    }),
     deliveriesOf: async () => facts.deliveries,
     schedulesOf: async () => [],
     isInCluster: false,
