@@ -13,6 +13,7 @@ import {
   skeinError,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
+import { laterRunIn } from '../../runs/flow/gate-messages.ts';
 import { shownStateOf } from '../../runs/history/run-states.ts';
 import type { RunReport, RunState, RunSummary, RunTotals } from '../../runs/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
@@ -363,7 +364,8 @@ function usageRows({ run, budget, used, attempts, left }: RunReport): readonly R
 }
 
 /** Suggests commands to run next. */
-function nextLines({ run, steps, waits, signals, failed, workflow }: RunReport): readonly string[] {
+function nextLines(report: RunReport): readonly string[] {
+  const { run, steps, waits, signals, failed, workflow, error } = report;
   const { state, runId, code } = run;
   if (workflow?.continuedAs)
     return ['', dim(`skein runs follow ${workflow.continuedAs}   # wait for the result`)];
@@ -371,6 +373,13 @@ function nextLines({ run, steps, waits, signals, failed, workflow }: RunReport):
   const isUndone = undone.length > 0 && undone.every((step) => step.state === 'succeeded');
   if (isUndone || workflow?.isPastFailure)
     return ['', dim(`skein fork ${runId} --from ${steps[0]?.step}   # run it again`)];
+  const later = code === 'RUN_CANCELLED' && laterRunIn(error ?? '');
+  if (later)
+    return [
+      '',
+      dim('To execute this input anyway, start the workflow again.'),
+      dim(`skein runs show ${later}   # see the later run that the debounce kept`),
+    ];
   if (code === 'WORKFLOW_THREW')
     return [
       '',

@@ -1,6 +1,6 @@
 /** Connects the runs of a node to their flow control gates. */
 import { INTERNAL_ACCESS, type VirtualActors } from '../../cluster/index.ts';
-import { type FlowGate, failure, type Result, success } from '../../contracts/index.ts';
+import { type FlowGate, failure, type Result, type RunId, success } from '../../contracts/index.ts';
 import type { RunControl } from '../engine/control/run-control.ts';
 import type { FlowGates } from '../engine/run/run-args.ts';
 import type { RunRecord } from '../history/run-record.ts';
@@ -14,6 +14,7 @@ import {
   type FlowScope,
   gateKeyOf,
   laterRun,
+  laterRunIn,
   type QueuedRuns,
 } from './gate-messages.ts';
 import { recordedGates } from './read-gates.ts';
@@ -67,6 +68,24 @@ export class FlowControl implements FlowGates {
     if (!actor.ok) return actor;
     const answer = await actor.value.ask('claim', claim, { timeoutMs: ASK_MS });
     return answer.kind === 'answered' ? success(answer.value) : { ok: false, error: answer.error };
+  }
+
+  /**
+   * Returns the later run because of which the debounce would cancel a failed run as soon as it is retried.
+   * If the gate is unknown or does not answer, the run's error decides.
+   */
+  async supersederOf(record: RunRecord): Promise<RunId | undefined> {
+    const { admission, started, workflow, outcome } = record;
+    if (!workflow || admission.isPastDebounce || outcome?.ok !== false) return undefined;
+    const gate = admission.gates?.find(({ kind }) => kind === 'debounce');
+    const actor = gate && (await this.#actorOf(started, gate));
+    if (actor?.ok) {
+      const { runId: run, acceptedAtMs = record.startedAtMs } = started;
+      const arrival = { run, acceptedAtMs };
+      const answer = await actor.value.ask('superseder', arrival, { timeoutMs: ASK_MS });
+      if (answer.kind === 'answered') return answer.value ?? undefined;
+    }
+    return laterRunIn(outcome.error.message);
   }
 
   /** Returns the time, at most `beforeMs`, before which all accepted runs of a run's workflow have reached their gates. */

@@ -1,7 +1,7 @@
 /** The virtual actor of one flow control gate: one kind of limit, of one workflow and tenant, for one key. */
 import { defineVirtualActor } from '../../cluster/index.ts';
 import { Gate, type GateRuns, type GateState } from './gate.ts';
-import type { Claim } from './gate-messages.ts';
+import type { Arrival, Claim } from './gate-messages.ts';
 
 /** The actor type of all gates. */
 export const GATE_KIND = 'workflow-gate';
@@ -22,6 +22,7 @@ export const gateActor = (runs: GateRuns) =>
     }),
     receive: {
       claim: (state, claim: Claim, ctx) => new Gate(state, ctx).claim(claim),
+      superseder: (state, arrival: Arrival, ctx) => new Gate(state, ctx).supersederOf(arrival),
       confirm: (state, start: number, ctx) => new Gate(state, ctx).confirm(start),
       leave: (state, { run, retries }: Pick<Claim, 'run' | 'retries'>, ctx) =>
         new Gate(state, ctx).leave(run, retries),

@@ -19,6 +19,9 @@ export interface Claim {
   readonly ancestors: readonly RunId[];
 }
 
+/** The fields that order the runs at a gate. */
+export type Arrival = Pick<Claim, 'run' | 'acceptedAtMs'>;
+
 export type ClaimAnswer =
   /** Under a rate limit, the run confirms the start with this number once its code has begun. */
   | { readonly kind: 'admitted'; readonly start?: number }
@@ -49,3 +52,7 @@ export const gateKeyOf = ({ tenant, plan }: FlowScope, { kind, key }: FlowGate):
 
 /** Names the run that has superseded another, as the one who cancelled it. */
 export const laterRun = (run: RunId): string => `the later run ${run}`;
+
+/** Returns the later run that the message of a RUN_CANCELLED error names, if it names one. */
+export const laterRunIn = (message: string): RunId | undefined =>
+  /: the later run (run-\w+) cancelled it/.exec(message)?.[1] as RunId | undefined;

@@ -8,7 +8,7 @@
  */
 import type { VirtualContext } from '../../cluster/index.ts';
 import type { RunId } from '../../contracts/index.ts';
-import type { Claim } from './gate-messages.ts';
+import type { Arrival, Claim } from './gate-messages.ts';
 
 export type Rows = NonNullable<VirtualContext['storage']>;
 
@@ -27,7 +27,7 @@ export const padded = (value: number): string => String(value).padStart(16, '0')
 export const runIn = (row: string): RunId => row.slice(row.lastIndexOf('/') + 1) as RunId;
 
 /** Returns a text that sorts runs in the order of acceptance. */
-export const positionOf = ({ acceptedAtMs, run }: Claim): string =>
+export const positionOf = ({ acceptedAtMs, run }: Arrival): string =>
   `${padded(Math.round(acceptedAtMs * 1_000))}/${run}`;
 
 export class GateQueue {

@@ -4,7 +4,7 @@
  */
 import type { VirtualContext } from '../../cluster/index.ts';
 import { type FlowGate, limitConcurrency, type RunId } from '../../contracts/index.ts';
-import type { Claim, ClaimAnswer, InvitationAnswer } from './gate-messages.ts';
+import type { Arrival, Claim, ClaimAnswer, InvitationAnswer } from './gate-messages.ts';
 import { GateNotices, ROWS_PER_TURN, remindBy } from './gate-notices.ts';
 import { GateQueue, padded, positionOf, type QueueCounts, type Rows, runIn } from './gate-queue.ts';
 
@@ -76,6 +76,15 @@ export class Gate {
     this.settle();
     const isCounted = answer.kind === 'admitted' && gate.kind === 'rateLimit';
     return isCounted ? { ...answer, start: this.#state.admissions - 1 } : answer;
+  }
+
+  /** Returns the run that would supersede this one if it claimed now. */
+  supersederOf(arrival: Arrival): RunId | null {
+    const { latest = '' } = this.#state;
+    const later = positionOf(arrival) < latest ? runIn(latest) : null;
+    const by = this.#notices.of(arrival.run)?.supersededBy ?? later;
+    this.settle();
+    return by;
   }
 
   /** Counts a start from now. Code that began late would otherwise crowd the next period. */

@@ -50,7 +50,7 @@ import { RunRetries } from './run-retries.ts';
 import { answerToRepeat, refusalOfSignal, type Signal, signalOf } from './signals.ts';
 
 export interface RunControlParts extends DeployedCodeParts {
-  readonly workflows: Pick<WorkflowParts, 'sandbox' | 'tools'>;
+  readonly workflows: Pick<WorkflowParts, 'sandbox' | 'tools' | 'flow'>;
   /** Checks the kill switch. Default: nothing is halted. */
   readonly halted?: HaltCheck;
   readonly runs: NodeRuns;
@@ -103,6 +103,7 @@ export class RunController implements RunControl {
           ? this.#workflows.currentSkills(run, requester)
           : this.#skillsOf(run.definition, requester),
       replay: this.#workflows.replayAll,
+      flow: parts.workflows.flow,
     });
     const inbox = new RunInbox({
       runs: parts.runs,

@@ -21,6 +21,7 @@ import { applyEvent, type RunRecord, waitsIn } from '../../history/run-record.ts
 import { skillKeyOf } from '../../workflow/definition.ts';
 import { type Replay, rewound, WithdrawnInputs } from '../../workflow/withdrawn-inputs.ts';
 import type { NodeRuns } from '../node-runs.ts';
+import type { FlowGates } from '../run/run-args.ts';
 import type { Forwarded } from '../start/deployed-code.ts';
 import { labelsAfterStoredMove } from '../start/deployment-lookup.ts';
 import { idempotencyOfRetry } from './idempotent-fork-retry.ts';
@@ -40,6 +41,7 @@ export interface RunRetriesParts {
     requester: Forwarded['requester'],
   ) => Promise<Result<Retried['skills']>>;
   readonly replay: Replay;
+  readonly flow: Pick<FlowGates, 'supersederOf'> | undefined;
 }
 
 const CHILDREN_AT_ONCE = 16;
@@ -83,7 +85,7 @@ export class RunRetries {
     { isRepeatOnly, ...how }: Request,
     idempotency: Idempotency | undefined,
   ): Promise<Result<void>> {
-    const { journal, runs, halted } = this.#parts;
+    const { journal, runs, halted, flow } = this.#parts;
     const loaded = await loadRun(runId, journal, true, { withoutResults: true });
     if (!loaded.ok) return loaded;
     if (!loaded.value) return failure('RUN_NOT_FOUND', { runId });
@@ -97,6 +99,8 @@ export class RunRetries {
     if (error) return { ok: false, error };
     if (record.outcome.error.code === 'ANSWER_REVOKED' || (record.undoing && !record.failed))
       return conflict(runId, 'taken back');
+    const later = await flow?.supersederOf(record);
+    if (later) return conflict(runId, `superseded by the later run ${later} of its debounce`);
     const event = await this.#eventFor(loaded.value, how);
     if (!event.ok) return event;
     return runs.keys.reopen(record, async () => {

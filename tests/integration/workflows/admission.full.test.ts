@@ -192,12 +192,42 @@ describe('a debounce', () => {
 
   it('does not let the retry of a superseded run write stale input', async () => {
     const { engine, start, pass, steer, service } = setUp('quiet');
-    const [stale] = start('a', 'b');
+    const [stale, later] = start('a', 'b');
     await pass(20);
-    await steer('retry', stale, { by });
+    await expect(steer('retry', stale, { by })).rejects.toThrow(
+      `superseded by the later run ${later.runId}`,
+    );
     await pass(20);
     expect(service.ids).toEqual(['b']);
     expect((await engine.outcomeOf(stale)).error.code).toBe('RUN_CANCELLED');
+  });
+
+  it.each([
+    ['was superseded on arrival', 'slow', false],
+    ['was cancelled before the later run came', 'a', true],
+  ])('refuses the retry of a run that %s', async (_, id, isCancelled) => {
+    const { start, pass, steer, service } = setUp('quiet');
+    const [stale] = start(id);
+    await pass(1);
+    if (isCancelled) await steer('cancel', stale, by);
+    start('b');
+    await pass(20);
+    await expect(steer('retry', stale, { by })).rejects.toThrow('superseded by the later run');
+    await pass(20);
+    expect(service.ids).toEqual(['b']);
+  });
+
+  it('retries a superseded run if the later one was cancelled before it started', async () => {
+    const { start, pass, steer, service } = setUp('quiet');
+    const [earlier] = start('a');
+    await pass(1);
+    const [later] = start('b');
+    await pass(1);
+    await steer('cancel', later, by);
+    await pass(20);
+    await steer('retry', earlier, { by });
+    await pass(20);
+    expect(service.ids).toEqual(['a']);
   });
 });
 

@@ -1,7 +1,8 @@
 /** Concurrency limits, rate limits, priority and debounce on a real node. */
 import { join } from 'node:path';
 import { afterAll, beforeEach, expect, it } from 'vitest';
-import { valueIn } from '../../../contracts/index.ts';
+import { adviceFor, valueIn } from '../../../contracts/index.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import {
@@ -107,6 +108,21 @@ it('a debounce cancels the earlier run of a key, and starts the last one', async
     message: expect.stringContaining(last.runId),
   });
   await untilState(node, other.runId, 'waiting');
+});
+
+it('no advice for a superseded run names a retry or a fork, which are refused', FULL, async () => {
+  const file = files.make('', { options: "{ debounce: { for: '1d' } }" });
+  const early = await queue(file, {});
+  const later = await queue(file, {});
+  await early.outcome;
+  const { error } = await node.runs.retry(early.runId, { by });
+  expect(error.code).toBe('RUN_CONFLICT');
+  expect(adviceFor(error)).toContain('start the workflow again');
+  await node.close();
+  const { stdout } = await skeinInProcess(['runs', 'show', early.runId], options.dataDir);
+  node = await workflowNode(options);
+  expect(stdout).toContain(`skein runs show ${later.runId}`);
+  expect(stdout).not.toMatch(/skein (runs retry|fork)/);
 });
 
 it('invalid settings and keys fail the run with the reason', FULL, async () => {
