@@ -3,12 +3,13 @@ import {
   type ActorInspection,
   type ActorRepair,
   counted,
+  DEFAULT_TENANT,
   type FailingWorkList,
   printable,
   type RepairResult,
 } from '../../contracts/index.ts';
 import { askNode } from '../shared/ask-node.ts';
-import { defaultTenant } from '../shared/default-tenant.ts';
+import { confinedTenant, defaultTenant } from '../shared/default-tenant.ts';
 import { readInput } from '../shared/input.ts';
 import { bold, printJson, printLine, printNote, red, reportError, wrap } from '../shared/output.ts';
 import { userName } from '../shared/user-name.ts';
@@ -52,8 +53,15 @@ export async function failingCommand(
     printLine(red(wrap(printable(work.reason), 2)));
   }
   if (isTruncated) printNote('More may be failing. Name a type and a key to see all of one actor.');
+  const { tenant } = options;
   if (failing.length > 0)
-    printNote('Repair them with `skein actors retry`, `discard`, `pause` or `set-state`.');
+    printNote(
+      `Repair them with \`skein actors retry\`, \`discard\`, \`pause\` or \`set-state\`${tenant ? `, each with --tenant ${tenant}` : ''}.`,
+    );
+  if (tenant === undefined && (await confinedTenant()) === undefined)
+    printNote(
+      `This covers only the tenant ${DEFAULT_TENANT}. \`skein alerts\` names the other tenants whose work keeps failing, and --tenant NAME lists it.`,
+    );
   return 0;
 }
 

@@ -47,6 +47,15 @@ interface StreamUsage {
   readonly usage?: StorageUsage;
 }
 
+/** A tool or host whose calls a circuit breaker holds. */
+interface HeldCalls {
+  /** The tenant that serves it. */
+  readonly owner: string;
+  readonly name: string;
+  /** The tenants whose calls are held, the one with the most first. */
+  readonly callers: readonly string[];
+}
+
 /** The observations from which alerts are derived. */
 export interface AlertFacts {
   readonly node: NodeId;
@@ -62,7 +71,7 @@ export interface AlertFacts {
   /** The work of all nodes. Undefined if another node evaluates it. */
   readonly work?: WorkFacts | undefined;
   /** The tools and hosts whose calls the node holds because they keep failing, with the tenants that serve them. */
-  readonly failing?: readonly { readonly owner: string; readonly name: string }[];
+  readonly failing?: readonly HeldCalls[];
   /** The number of skill calls waiting for a free slot. */
   readonly waitingCalls: number;
   /** The number of forged or corrupted packets in the last minute. */
@@ -124,6 +133,7 @@ const CALLS_MIN = 10;
 /** Fewer rejected packets may be ordinary network corruption. */
 const FORGED_MIN = 100;
 const RUNS_NAMED = 5;
+const TENANTS_NAMED = 5;
 
 /** The runbook for each reason why a node is not ready. */
 const RUNBOOKS = [
@@ -163,12 +173,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     advice:
       'skein status shows when the quarantine ends, and skein logs --level error shows why the processes crashed',
   }));
-  const outages = (facts.failing ?? []).map(({ owner, name }) => ({
-    name: `${name} of tenant ${owner} keeps failing on ${node}`,
-    summary: `${node} is holding calls of ${name} (tenant ${owner}), because they keep failing`,
-    advice: `\`skein runs --tenant ${owner}\` lists the waiting runs, and \`skein runs show ID\` has the last error; they continue once a call succeeds`,
-    culprit: { tenant: owner, tool: name },
-  }));
+  const outages = (facts.failing ?? []).map((held) => heldCallsAlert(node, held));
   const wrongResults = wrong.map(({ node: by, skill }) => ({
     name: `${by} returns wrong results for ${skill}`,
     summary: `${by} returned a wrong result for ${skill}: re-execution on ${node} gave a different result`,
@@ -314,6 +319,18 @@ export function clusterAlerts({ node, down, cluster, work }: AlertFacts): readon
     ...(awaitedMs > HOUR_MS ? [awaited] : []),
     ...(stalledCount > 0 ? [stalled] : []),
   ];
+}
+
+function heldCallsAlert(node: string, { owner, name, callers }: HeldCalls): Alert {
+  const [most = owner, ...others] = callers;
+  const named = callers.slice(0, TENANTS_NAMED).join(', ');
+  const whose = `${others.length > 0 ? 'tenants' : 'tenant'} ${named}${callers.length > TENANTS_NAMED ? ', …' : ''}`;
+  return {
+    name: `${name} of tenant ${owner} keeps failing on ${node}`,
+    summary: `${node} is holding calls of ${name} (tenant ${owner}) from the ${whose}, because they keep failing`,
+    advice: `\`skein runs --tenant ${most}\` lists the waiting runs${others.length > 0 ? ' of the tenant that has the most' : ''}, and \`skein runs show ID\` has the last error; they continue once a call succeeds`,
+    culprit: { tenant: owner, tool: name },
+  };
 }
 
 function missingToolAlert({ runs, reason }: MissingTool): Alert {

@@ -52,7 +52,7 @@ export const WORK_ALERTS: readonly Rule[] = [
     ['max by (tenant, kind, key, method, cause) (skein_actor_retry_failures) > 0', '30s'],
     [
       `The ${label('cause')} ${label('method')} of the actor ${label('kind')}/${label('key')} ${OF_TENANT} has failed {{ $value }} times in a row`,
-      `skein failures --actor ${label('kind')} shows the error. It is retried until it succeeds, so deploy a fix, or find it with skein actors failing and repair the actor. ${RUNBOOK}`,
+      `skein failures --actor ${label('kind')} shows the error. It is retried until it succeeds, so deploy a fix, or find it with skein actors failing --tenant ${label('tenant')} and repair the actor. ${RUNBOOK}`,
     ],
   ),
   alert(

@@ -138,7 +138,7 @@ function retryAlerts(retries: readonly FailingRetry[]): readonly WorkAlert[] {
     return {
       name: `${what} of ${kind} actors of tenant ${tenant} keeps failing`,
       summary: `${what} of the actor ${kind}/${shown(key)} of tenant ${tenant} has failed ${failures} times in a row${more}`,
-      advice: `\`skein failures --actor ${kind}\` shows the error. It is retried until it succeeds, so deploy a fix, or find it with \`skein actors failing\` and repair the actor; see skein runbook failing-work`,
+      advice: `\`skein failures --actor ${kind}\` shows the error. It is retried until it succeeds, so deploy a fix, or find it with \`skein actors failing --tenant ${tenant}\` and repair the actor; see skein runbook failing-work`,
       culprit: { tenant, kind, key, method },
     };
   });

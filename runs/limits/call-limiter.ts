@@ -109,11 +109,15 @@ export class CallLimiter {
     return this.#queues.values().reduce((sum, { calls }) => sum + calls.size, 0);
   }
 
-  /** The tools and hosts whose calls a breaker holds on this node. */
-  get failing(): readonly Pick<Dependency, 'owner' | 'name'>[] {
+  /** The tools and hosts whose calls a breaker holds on this node, each with the tenants that make those calls. */
+  get failing(): readonly (Pick<Dependency, 'owner' | 'name'> & { callers: readonly string[] })[] {
     return [...this.#queues.values()]
       .filter(({ isFailing }) => isFailing)
-      .map(({ dependency: { owner, name } }) => ({ owner, name: name.replace(HOST_PREFIX, '') }));
+      .map(({ dependency: { owner, name }, failingTenants: callers }) => ({
+        owner,
+        name: name.replace(HOST_PREFIX, ''),
+        callers,
+      }));
   }
 
   queuesOf(owner: string): readonly DependencyQueue<Waiter>[] {

@@ -85,6 +85,15 @@ export class DependencyQueue<Call extends QueuedCall> {
     return this.#breakers.values().some(({ isOpen }) => isOpen);
   }
 
+  /** The tenants whose breakers are open, the one with the most waiting calls first. */
+  get failingTenants(): readonly string[] {
+    const calls = Map.groupBy(this.#calls, ({ tenant }) => tenant);
+    const countOf = (tenant: string): number => calls.get(tenant)?.length ?? 0;
+    return [...this.#breakers]
+      .flatMap(([tenant, { isOpen }]) => (isOpen ? tenant : []))
+      .sort((a, b) => countOf(b) - countOf(a));
+  }
+
   /** Takes the latest declaration of the limits. */
   declare(dependency: Dependency): void {
     const before = this.dependency.limits;

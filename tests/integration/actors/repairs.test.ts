@@ -61,6 +61,10 @@ it('lists what keeps failing for its tenant alone, and retries it after a repair
   });
   expect(listed.map(({ key, method }) => `${key} ${method}`).sort()).toEqual(['a book', 'a close']);
   expect((await skein('failing')).stdout).toMatch(/till a {2}close.*--reminder close.*jammed/s);
+  expect((await skein('failing')).stderr).toMatch(/each with --tenant acme\.\n$/);
+  expect((await skeinInProcess(['actors', 'failing'], dataDir)).stderr).toContain(
+    'only the tenant default',
+  );
   expect((await rival.actorRepairs.failing()).failing).toEqual([]);
   await expect(rival.actorRepairs.discard('till', 'a', { reminder: 'close' })).rejects.toThrow(
     'FAILING_WORK_NOT_FOUND',

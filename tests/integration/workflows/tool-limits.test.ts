@@ -237,6 +237,17 @@ describe.each(['embedded', 'connected'])('a tool without limits that is %s', (ki
     expect(await outcomesOf(runs)).toMatchObject([{ ok: true }, { ok: true }]);
   });
 
+  it('is reported with the tenants whose calls are held, the one with the most first', async () => {
+    const act = () => Promise.reject(new Error('down'));
+    const { engine, time, start } = await setUp(kind, {}, { act });
+    await start(numbers(21), { options: RETRY, tenant: 'south' });
+    await start(numbers(25), { options: RETRY, tenant: 'north' });
+    await time.advance(3_000);
+    expect(engine.limiter.failing).toEqual([
+      { owner: 'default', name: 'work', callers: ['north', 'south'] },
+    ]);
+  });
+
   it('gets a trickle of probes while it keeps failing, also after a restart', async () => {
     let isDown = true;
     const act = (value, { tenant }) =>
@@ -250,7 +261,9 @@ describe.each(['embedded', 'connected'])('a tool without limits that is %s', (ki
     await time.advance(6_000);
     expect(calls.length - before).toBeLessThanOrEqual(12);
     expect(await reasonOf(runs[12])).toBe('failing');
-    expect(engine.limiter.failing).toEqual([{ owner: 'default', name: 'work' }]);
+    expect(engine.limiter.failing).toEqual([
+      { owner: 'default', name: 'work', callers: ['default'] },
+    ]);
     expect(await outcomesOf(await start([1], { tenant: 'other' }))).toMatchObject([{ ok: true }]);
     isDown = false;
     await time.advance(2_500);

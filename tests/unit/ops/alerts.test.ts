@@ -33,6 +33,16 @@ const ofCluster = (more: object): AlertFacts => ({
 const names = (facts: AlertFacts) => alertsIn(facts).map(({ name }) => name);
 
 describe('alerts', () => {
+  it('about a circuit breaker lead to the runs that wait, not to the tenant that serves the tool', () => {
+    const failing = [{ owner: 'default', name: 'sms', callers: ['north', 'south'] }];
+    expect(alertsIn({ ...HEALTHY, failing })).toMatchObject([
+      {
+        summary: expect.stringContaining('from the tenants north, south,'),
+        advice: expect.stringContaining('`skein runs --tenant north`'),
+      },
+    ]);
+  });
+
   it('fire before a stream is full, and when a backup is overdue', () => {
     const filled = (bytes: number, maxBytes: number) =>
       names(ofCluster({ streams: [{ stream: 'SKEIN_a_b_NODES', usage: { bytes, maxBytes } }] }));
@@ -56,9 +66,9 @@ describe('alerts', () => {
         hotKeys: [{ tenant: 'default', kind: 'cart', key: '7', queued: 0, isRefusing: true }],
       }),
     ).toEqual(['cart actors are overloaded on n-a']);
-    expect(names({ ...HEALTHY, failing: [{ owner: 'acme', name: 'mail' }] })).toEqual([
-      'mail of tenant acme keeps failing on n-a',
-    ]);
+    expect(
+      names({ ...HEALTHY, failing: [{ owner: 'acme', name: 'mail', callers: ['acme'] }] }),
+    ).toEqual(['mail of tenant acme keeps failing on n-a']);
     expect(names(ofCluster({ dead: [B] }))).toEqual(['n-b is unreachable']);
     expect(names(ofCluster({ awaitedMs: 3_700_000 }))).toEqual(['operator action is overdue']);
     expect(names(ofCluster({ changedMsAgo: [1, 910_000] }))).toEqual(['runs are stalled']);

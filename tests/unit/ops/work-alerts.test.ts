@@ -1,10 +1,12 @@
 /** The alerts that name a culprit, from the reports of nodes to what each role sees. */
+
 import { describe, expect, it } from 'vitest';
 import { alertsVisibleTo } from '../../../api/http/alerts.ts';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { success } from '../../../contracts/index.ts';
 import { crashAlerts } from '../../../ops/alerts/crash-alerts.ts';
 import { peerAlerts } from '../../../ops/alerts/peer-alerts.ts';
+import { WORK_ALERTS } from '../../../ops/alerts/prometheus-work-alerts.ts';
 import { isWorse, VersionRegressions } from '../../../ops/alerts/version-regressions.ts';
 import { hotKeyAlerts, workAlerts } from '../../../ops/alerts/work-alerts.ts';
 
@@ -63,6 +65,8 @@ it('actors that fail on the same reminder share one alert, which names the worst
   expect(alertsOf({ retries }).map(({ summary }) => summary)).toEqual([
     'the reminder expire of the actor cart/k9 of tenant acme has failed 9 times in a row, and at least 1 more keep failing',
   ]);
+  expect(alertsOf({ retries })[0].advice).toContain('`skein actors failing --tenant acme`');
+  expect(JSON.stringify(WORK_ALERTS)).toContain('actors failing --tenant {{ $labels.tenant }}');
 });
 
 it('a backlog alerts by its age and size on all nodes, unless it is debounced or the alert is off', () => {
