@@ -81,11 +81,15 @@ export type ScheduleStatusView = Static<typeof ScheduleStatusSchema>;
 /** The reason may name the node's files. */
 const HIDDEN_ERROR = 'The last run could not start. An operator can see the reason.';
 
-export function statusOf(
-  { definition, ...view }: AnyScheduleView,
+export const shownErrorOf = (
+  { error, definition }: AnyScheduleView,
   { role }: Pick<Caller, 'role'>,
-): ScheduleStatusView {
-  const { name, cron, timeZone, target, overlap, isPaused, nextAtMs, last, skipped, error } = view;
+): string | null =>
+  error === null || definition || hasRole(role, 'operator') ? error : HIDDEN_ERROR;
+
+export function statusOf(view: AnyScheduleView, caller: Pick<Caller, 'role'>): ScheduleStatusView {
+  const { name, cron, timeZone, target, overlap, isPaused, nextAtMs, last, skipped, definition } =
+    view;
   return {
     name,
     cron,
@@ -101,14 +105,17 @@ export function statusOf(
       ...(last.isCancelled && { isCancelled: true }),
     },
     skipped,
-    error: error === null || definition || hasRole(role, 'operator') ? error : HIDDEN_ERROR,
+    error: shownErrorOf(view, caller),
     ...(view.warning !== undefined && { warning: view.warning }),
     ...(definition && { definition }),
   };
 }
 
 /** Returns the tenant's schedules in the operator's configuration. */
-async function schedulesOf({ node, caller }: Session): Promise<Result<readonly ScheduleView[]>> {
+export async function schedulesOf({
+  node,
+  caller,
+}: Pick<Session, 'node' | 'caller'>): Promise<Result<readonly ScheduleView[]>> {
   const all = await node.get<readonly ScheduleView[]>('/v1/schedules');
   return all.ok ? success(all.value.filter(({ tenant }) => tenant === caller.tenant)) : all;
 }
@@ -254,5 +261,8 @@ export const SCHEDULE_OPERATIONS: readonly Operation[] = [
   }),
   scheduleAction('pause', 'Pauses a schedule: it starts no runs until it is resumed.'),
   scheduleAction('resume', 'Resumes a paused schedule from its next time.'),
-  scheduleAction('run', "Starts a schedule's run now. `error` is set if the run could not start."),
+  scheduleAction(
+    'run',
+    "Starts a schedule's run now, whatever its `overlap` and even if it is paused. `error` is set if the run could not start.",
+  ),
 ];

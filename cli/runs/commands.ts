@@ -157,7 +157,7 @@ function addSchedules(program: CliCommand): void {
     (await commands()).schedulesCommand(options),
   );
   const actions = {
-    run: 'Trigger a configured schedule now',
+    run: 'Trigger a configured schedule now, whatever its overlap',
     pause: 'Pause a configured schedule',
     resume: 'Resume a configured schedule',
   };

@@ -4,6 +4,7 @@ import { failure, printable } from '../../contracts/index.ts';
 import { realClock } from '../../host/clock.ts';
 import type { ScheduleView } from '../../runs/index.ts';
 import type { ConfigView } from '../../runtime/index.ts';
+import { confinedTenant } from '../shared/default-tenant.ts';
 import {
   datedTime,
   dim,
@@ -31,6 +32,8 @@ const NAME_WIDTH = 16;
 export async function schedulesCommand(options: SchedulesOptions): Promise<number> {
   const { tenant, after, limit, json } = options;
   if (tenant !== undefined) return listOfTenant(tenant, options);
+  const own = await confinedTenant();
+  if (own !== undefined) return listOwn(own, options);
   if (after === undefined && limit === undefined) return listConfigured(options);
   const facts = {
     found: 'none',
@@ -39,15 +42,25 @@ export async function schedulesCommand(options: SchedulesOptions): Promise<numbe
   return reportError(failure('ARGUMENT_INVALID', { argument: '--tenant', ...facts }).error, json);
 }
 
+/** As in the HTTP API, the first page also has the tenant's configured schedules. */
+async function listOwn(tenant: string, options: SchedulesOptions): Promise<number> {
+  if (options.after !== undefined) return listOfTenant(tenant, options);
+  const configured = await clientOf(options.data).get<readonly ScheduleView[]>('/v1/schedules');
+  if (!configured.ok) return reportError(configured.error, options.json);
+  return listOfTenant(tenant, options, configured.value);
+}
+
 async function listOfTenant(
   tenant: string,
   { data, json, after, limit }: SchedulesOptions,
+  configured: readonly ScheduleView[] = [],
 ): Promise<number> {
   type Page = { readonly schedules: readonly ScheduleView[]; readonly next: string | null };
   const request = { kind: 'listSchedules', tenant, page: { after, limit } };
   const page = await clientOf(data).post<Page>('/v1/triggers', request);
   if (!page.ok) return reportError(page.error, json);
-  const { schedules, next } = page.value;
+  const { next } = page.value;
+  const schedules = [...configured, ...page.value.schedules];
   if (json) printJson(schedules);
   else if (schedules.length === 0)
     printLine(printable(`The tenant ${tenant} has set no ${after ? 'further ' : ''}schedules.`));

@@ -3,6 +3,7 @@ import { afterAll, expect, it } from 'vitest';
 import { ApiKeys } from '../../api/http/index.ts';
 import recorded from '../../api/http/openapi/recorded.json' with { type: 'json' };
 import { realPorts } from '../../host/index.ts';
+import { customerOf } from '../integration/tenants/customers.ts';
 import { routes } from '../support/openapi.ts';
 import { startPlatform, workflowSource } from '../support/tenants.ts';
 import { FULL } from '../support/tiers.ts';
@@ -191,4 +192,11 @@ it("shows the operator's schedules only to the default tenant", async () => {
   const namesOf = async (tenant) =>
     (await tenant.schedules.list()).schedules.map(({ name }) => name);
   expect([await namesOf(platform.app), await namesOf(other)]).toEqual([['nightly'], []]);
+  for (const [tenant, names] of [
+    [platform.app.tenant('default'), ['nightly']],
+    [other, []],
+  ]) {
+    const { control } = await customerOf(platform, tenant, 'reader');
+    expect((await control.get('/v1/schedules')).value.map(({ name }) => name)).toEqual(names);
+  }
 });

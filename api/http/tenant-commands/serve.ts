@@ -11,6 +11,7 @@ import { JOB_COMMANDS } from './jobs.ts';
 import { LIVE_RUN_COMMANDS } from './live-runs.ts';
 import { QUERY_COMMANDS } from './queries.ts';
 import { RUN_COMMANDS } from './runs.ts';
+import { SCHEDULE_COMMANDS } from './schedules.ts';
 
 export const TENANT_COMMANDS: TenantCommands = {
   ...QUERY_COMMANDS,
@@ -21,6 +22,7 @@ export const TENANT_COMMANDS: TenantCommands = {
   ...DIAGNOSTIC_COMMANDS,
   ...DEPLOYMENT_COMMANDS,
   ...APPROVAL_COMMANDS,
+  ...SCHEDULE_COMMANDS,
 };
 
 /** `route` is the method and the path pattern. Fails with ROLE_MISSING, TENANT_SUSPENDED, or as the command does. */

@@ -121,6 +121,18 @@ it('a request that names another tenant is refused', async () => {
   expect(await Promise.all(answers.map(codeOf))).toEqual(answers.map(() => 'ROLE_MISSING'));
 });
 
+it("a key lists its tenant's schedules, and reaches no other trigger", async () => {
+  await acme.tenant.schedules.set('of-acme', { workflow: 'sync', every: '100d' });
+  await globex.tenant.schedules.set('of-globex', { workflow: 'sync', every: '100d' });
+  const reader = await customerOf(platform, acme.tenant, 'reader');
+  const list = (tenant) =>
+    reader.control.post('/v1/triggers', { kind: 'listSchedules', tenant, page: {} });
+  expect(valueIn(await list('acme')).schedules).toMatchObject([{ name: 'of-acme' }]);
+  expect(await codeOf(list('globex'))).toBe('ROLE_MISSING');
+  const removal = { kind: 'deleteSchedule', tenant: 'acme', id: 'of-acme' };
+  expect(await codeOf(acme.control.post('/v1/triggers', removal))).toBe('ROLE_MISSING');
+});
+
 it('other routes, queries and fields are refused, and a reader changes nothing', async () => {
   const { control, query, run, tenant } = acme;
   const closed = [...ACTOR_ROUTES, ...NODE_ROUTES, ...RUN_ROUTES, ...TENANT_ROUTES].filter(

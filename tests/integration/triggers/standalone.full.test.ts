@@ -102,6 +102,21 @@ it('a schedule belongs to its tenant, and starts nothing during a suspension', a
   await schedules.delete('tick');
 }, 30_000);
 
+it('an extra run of a schedule starts although the previous one is unfinished', async () => {
+  const { schedules } = acme();
+  await schedules.set('extra', { workflow: 'held', every: '30d', overlap: 'skip' });
+  const { key } = await acme().createKey('extra');
+  const client = new SkeinClient({ url: app.url, key });
+  const runs = new Set<string>();
+  for (const _ of [1, 2]) runs.add((await client.triggerSchedule('extra')).last.run);
+  expect(runs.size).toBe(2);
+  for (const id of runs) {
+    await acme().run(id).cancel();
+    await expect(acme().run(id).result()).rejects.toMatchObject({ code: 'RUN_CANCELLED' });
+  }
+  await schedules.delete('extra');
+});
+
 it('events and schedules that wait for a quota start after a restart', async () => {
   await acme().configure({ runsAtOnce: 1 });
   await acme().start('held', null, { id: 'held' });
