@@ -59,6 +59,8 @@ export function adviceFor({ code, message, details }: SkeinError): string {
     return 'Erase runs or delete stored data, or ask the operator to raise the quota.';
   if (code === 'RUN_CONFLICT' && message.includes('of its debounce'))
     return 'A retry would execute stale input after the later run’s. To execute that input anyway, start the workflow again.';
+  if (code === 'EVENTS_EXPIRED' && message.includes('beyond the end'))
+    return 'Read from an earlier position. A reader at the end waits for the next event.';
   if (code === 'FILE_UNWRITABLE' && message.includes('already exists'))
     return 'Choose another path, or move the existing file or folder away.';
   if (code === 'CAPABILITY_DENIED' && message.includes('cannot confine'))

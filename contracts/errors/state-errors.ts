@@ -66,7 +66,7 @@ export const STATE_ERRORS = {
   )<{ operation: string; key: string; reason: string; mayHaveHappened: boolean }>(
     (d) =>
       `${d.operation} of ${d.key} failed: the cluster’s shared state is unavailable (${d.reason}); ${d.mayHaveHappened ? 'the write may or may not have happened' : 'nothing was written'}`,
-    'Check that nats-server is running with JetStream enabled. If a stream is full, delete data that is no longer needed. If the write may have happened, read the key before you write it again.',
+    'Check that nats-server is running with JetStream enabled. If a stream is full, delete data that is no longer needed. Repeat an event, a webhook delivery or another request with the same ID or idempotency key, so that it takes effect only once. Only if a write to ctx.kv may have happened, read its key before you write it again.',
   ),
   STORE_UNAVAILABLE: row(
     'journal',
@@ -185,7 +185,7 @@ export const STATE_ERRORS = {
   )<{ actor: string; after: number; last: number }>(
     (d) =>
       d.after > d.last
-        ? `${d.actor} has not published event number ${d.after}; its latest is number ${d.last}`
+        ? `the requested position has not expired, but is beyond the end of the events of ${d.actor}, whose next event will be number ${d.last + 1}`
         : `${d.actor} has no stored event that follows number ${d.after}; its latest is number ${d.last}`,
     'An actor keeps its last 10,000 events for 24 hours. Read its current state, and subscribe again from its latest event. Read the stream of a run without `from` to get the events that are kept.',
   ),

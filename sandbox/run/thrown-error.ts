@@ -27,7 +27,8 @@ export interface ThrownError {
 }
 
 const FRAME = /skill\.js:(\d+):(\d+)/g;
-const OWN = /\n\s+at [^\n]*\(?skein:(?:prelude|runtime):[^\n]*/g;
+/** The frames of Skein's own code. The wrapper of a module precedes the first column of its first line. */
+const OWN = /\n\s+at [^\n]*\(?(?:skein:(?:prelude|runtime):|skill\.js:1:[-0])[^\n]*/g;
 
 /**
  * This limit bounds the work, which runs on a shared thread and which a skill can trigger on every

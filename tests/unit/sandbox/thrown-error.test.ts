@@ -26,6 +26,12 @@ it.each([
   expect(thrown(source)).toMatchObject({ name: 'Error', message: 'x', at: 'skill.js:1:1' });
 });
 
+it('leaves out the frames of the wrapper around a module', () => {
+  const own = 'Error: x\n    at go (skill.js:1:10)';
+  const stack = `${own}\n    at execute (skill.js:1:-4780)\n    at async skill.js:1:-20`;
+  expect(thrownError({ name: 'Error', message: 'x', stack }, { source: '' }).stack).toBe(own);
+});
+
 it('strips only the source map from a module', () => {
   const source = mapped({ version: 3, sources: [], names: [], mappings: '' });
   expect(withoutMap(source)).toBe('throw 1;\n');
