@@ -135,7 +135,7 @@ export interface RunSearch {
   readonly endedUntil?: string | undefined;
   /** Covers all tenants. It requires an admin key. */
   readonly allTenants?: true | undefined;
-  /** The name of a workflow, or `*part*` to match part of it. */
+  /** The name of a workflow. `*` stands for any text, as in `book*`. */
   readonly workflow?: string | undefined;
   /** An alias of `workflow`. */
   readonly plan?: string | undefined;
@@ -482,7 +482,7 @@ export class SkeinClient {
   resumeSchedule(name: string): Promise<ScheduleStatusView> {
     return this.#scheduleAction(name, 'resume');
   }
-  /** Starts a run of a schedule now, even if it is paused. Rejects with SCHEDULE_NOT_FOUND. */
+  /** Starts a run of a schedule now, whatever its `overlap` and even if it is paused. Rejects with SCHEDULE_NOT_FOUND. */
   triggerSchedule(name: string): Promise<ScheduleStatusView> {
     return this.#scheduleAction(name, 'run');
   }

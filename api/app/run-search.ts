@@ -20,7 +20,7 @@ import { encodeArgument, encodeTime } from './values.ts';
 export interface RunFilter {
   /** `open` is any unfinished run, and `failed` excludes cancelled ones. */
   readonly state?: FilterState | readonly FilterState[] | undefined;
-  /** The name of a workflow, or `*part*` to match part of it. */
+  /** The name of a workflow. `*` stands for any text, as in `book*`. */
   readonly workflow?: string | undefined;
   /** The deployment whose code the run executes, as `NAME@VERSION`. */
   readonly version?: string | undefined;

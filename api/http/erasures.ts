@@ -4,6 +4,7 @@ import {
   CALLER_ID_LENGTH_MAX,
   closed,
   ERASURE_STATES,
+  type Failure,
   failure,
   isRunId,
   REMAINDER_KINDS,
@@ -81,6 +82,33 @@ async function erase(
     : permitted;
 }
 
+/**
+ * A label may contain any text. One that was read from a file with its line break would erase nothing, so it is
+ * refused if only its trimmed form selects runs.
+ */
+async function refuseUntrimmed(
+  { node, caller }: ApiRequest,
+  label: string,
+): Promise<Failure | undefined> {
+  if (label === label.trim()) return undefined;
+  const runsWith = (text: string) =>
+    node.post<readonly unknown[]>('/v1/queries', {
+      kind: 'runs',
+      tenant: caller.tenant,
+      labels: [text],
+      limit: 1,
+    });
+  const [exact, trimmed] = await Promise.all([runsWith(label), runsWith(label.trim())]);
+  if (!exact.ok) return exact;
+  if (!trimmed.ok) return trimmed;
+  if (exact.value.length > 0 || trimmed.value.length === 0) return undefined;
+  return failure('ARGUMENT_INVALID', {
+    argument: 'label',
+    found: 'a label that begins or ends with white space, and that no run has',
+    expected: 'the label without that white space, which selects runs',
+  });
+}
+
 /** A run that does not exist is no error, so that a request can be repeated. */
 async function runIdOf(request: ApiRequest, id: string): Promise<Result<string>> {
   if (isRunId(id)) return success(id);
@@ -106,7 +134,8 @@ export const ERASURE_OPERATIONS: readonly Operation[] = [
     body: TargetSchema,
     handle: async (request) => {
       const { run, label } = request.body;
-      if (run === undefined && label !== undefined) return erase(request, { label });
+      if (run === undefined && label !== undefined)
+        return (await refuseUntrimmed(request, label)) ?? erase(request, { label });
       if (run === undefined || label !== undefined)
         return failure('ARGUMENT_INVALID', {
           argument: 'erasure',

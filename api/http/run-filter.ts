@@ -39,7 +39,7 @@ const fieldsWith = <Flag extends TSchema>(flag: (description: string) => Flag) =
   workflow: Type.Optional(
     Type.String({
       maxLength: 200,
-      description: 'The name of a workflow, or `*part*` to match part of it.',
+      description: 'The name of a workflow. `*` stands for any text, as in `book*`.',
     }),
   ),
   plan: Type.Optional(Type.String({ maxLength: 200, description: 'An alias of `workflow`.' })),

@@ -89,7 +89,7 @@ export function addRuns(program: CliCommand): void {
         'interrupted',
       ]),
     )
-    .option('--workflow <name>', 'filter by workflow', oneValue)
+    .option('--workflow <name>', 'filter by workflow; * stands for any text', oneValue)
     .formerly('--plan')
     .option('--skill <name>', 'filter by a skill that the run uses', oneValue)
     .option('--deployment <name@version>', 'filter by the version of the code', deployment)

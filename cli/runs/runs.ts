@@ -36,7 +36,7 @@ import {
 import { clientOf, withNodeNames } from '../shared/running.ts';
 import { printTable, type Row, table, truncate } from '../shared/table.ts';
 import type { DrawnStep } from './picture.ts';
-import { type SelectionOptions, selectionOf } from './run-selection.ts';
+import { noteUnknownNames, type SelectionOptions, selectionOf } from './run-selection.ts';
 import { CLEANING_UP, outcomeText, type ShownState } from './run-states.ts';
 import { commandLines, sourceLines, workflowFields } from './show-workflow.ts';
 import { signalCommandLine } from './signal-hint.ts';
@@ -96,6 +96,7 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
   const isFiltered = Object.values(selection).some((each) => each !== undefined);
   const runs = await askJournals(data, { kind: 'runs', ...filter });
   if (!runs.ok) return reportError(runs.error, json);
+  if (!json && runs.value.length === 0) await noteUnknownNames(options);
   if (json) printJson(runs.value);
   else if (runs.value.length === 0)
     printHint(

@@ -62,9 +62,9 @@ const hasLabel = (label: string): Condition =>
   label.includes('=') ? hasLabelStart(JSON.stringify(label)) : ['FALSE'];
 const not = ([sql, ...values]: Condition): Condition => [`NOT (${sql})`, ...values];
 
-/** Returns `part` for a plan name of the form `*part*`. */
-const planPartIn = (plan: string | undefined): string | undefined =>
-  /^\*(.+)\*$/s.exec(plan ?? '')?.[1];
+/** In a name, `*` stands for any text. The other wildcards of GLOB are escaped. */
+const hasPlan = (plan: string): Condition =>
+  plan.includes('*') ? ['plan GLOB ?', plan.replaceAll(/[?[]/g, '[$&]')] : ['plan = ?', plan];
 
 /** Four digits of a random ID select about 15 of a million runs, which are cheap to sort. */
 const SELECTIVE_PREFIX_LENGTH = 'run-0000'.length;
@@ -83,7 +83,7 @@ export const hasUnindexedText = ({
 }: RunSelection): boolean =>
   (createdBy ?? endedSinceMs ?? endedUntilMs) !== undefined ||
   labels.length > 0 ||
-  planPartIn(plan) !== undefined ||
+  plan?.includes('*') === true ||
   (prefix !== undefined && !isSelective(prefix));
 
 /** A tilde sorts after every character of a run ID. */
@@ -128,7 +128,6 @@ export function sourceOf(selection: RunSelection): RunSource {
     (state !== undefined && state !== 'succeeded');
   const ofTenant: Condition | false = tenant !== undefined && ['tenant = ?', tenant];
   const ordered = isUnsucceeded ? 'newest_unsucceeded' : ofTenant ? 'newest_of_tenant' : 'newest';
-  const part = planPartIn(plan);
   const { prefix, traceId } = selection;
   const hasPrefix = prefix !== undefined && idStartsWith(prefix);
   const isById = of !== undefined || isSelective(prefix);
@@ -147,7 +146,7 @@ export function sourceOf(selection: RunSelection): RunSource {
     endedSinceMs !== undefined && ['elapsed IS NOT NULL AND changed >= ?', endedSinceMs],
     endedUntilMs !== undefined && ['elapsed IS NOT NULL AND changed < ?', endedUntilMs],
     code !== undefined && ['code = ?', code],
-    plan !== undefined && (part === undefined ? ['plan = ?', plan] : ['instr(plan, ?) > 0', part]),
+    plan !== undefined && hasPlan(plan),
     ...(label === undefined ? labels : [label, ...labels]).map(hasLabel),
     selection.withoutExperiments === true && not(hasLabelStart('"experiment=')),
     selection.withoutCancelled === true && [`code IS NOT '${CANCELLED}'`],

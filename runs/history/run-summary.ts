@@ -61,7 +61,7 @@ export interface RunSelection {
   readonly withoutCancelled?: boolean;
   /** The error code of a failed run, or TOOL_MISSING for the runs that wait for a tool. */
   readonly code?: string;
-  /** The plan's name. `*part*` matches every name that contains `part`. */
+  /** The plan's name. `*` stands for any text, as in `book*`. */
   readonly plan?: string;
   readonly skill?: string;
   /** A label, in the form `team=a`. */

@@ -40,7 +40,7 @@ import type { ApiCall, PolicyView } from '../policy/node-policy.ts';
 import type { Forecast } from './forecast.ts';
 
 interface ByWorkflow {
-  /** The name of a workflow, or `*part*` for every name that contains `part`. `plan` is an alias. */
+  /** The name of a workflow, in which `*` stands for any text. `plan` is an alias. */
   readonly workflow?: string;
 }
 

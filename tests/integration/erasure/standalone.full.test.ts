@@ -66,6 +66,9 @@ test('a label erases finished and open runs with their children, and no others',
 
   await using own = await connect({ url: gateway.url, key: acmeKey });
   const states: string[] = [];
+  await expect(own.erase({ label: `${label}\n` })).rejects.toMatchObject({
+    code: 'ARGUMENT_INVALID',
+  });
   const report = await own.erase({ label }, { onProgress: ({ state }) => states.push(state) });
   expect(report).toMatchObject({ scope: 'label', erased: { runs: 7 } });
   expect([states[0], states.at(-1)]).toEqual(['deleting', 'done']);

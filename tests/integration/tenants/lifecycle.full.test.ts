@@ -136,6 +136,10 @@ describe('the CLI', () => {
     await platform.restart();
   }, 120_000);
 
+  it('explains an empty list of runs by a misspelt tenant', async () => {
+    expect((await local('runs', '--tenant', 'lsted')).stderr).toContain('Check its spelling');
+  });
+
   it('lists the tenants at a URL', async () => {
     expect((await remote('admin', 'tenants')).stdout).toMatch(/^listed +active$/m);
   });
@@ -164,6 +168,17 @@ describe('the CLI', () => {
       '',
     ]);
     expect((await skein('schedules', 'pause', names[0], '--tenant', 'listed')).code).toBe(2);
+  });
+
+  it("lists the schedules of a key's own tenant", async () => {
+    for (const args of [[], ['--tenant', 'listed']])
+      expect((await remote('runner', 'schedules', ...args)).stdout.match(/digest:\S+/g)).toEqual(
+        names,
+      );
+    expect(await remote('operator', 'schedules', '--json')).toMatchObject({
+      code: 0,
+      stdout: '[]\n',
+    });
   });
 
   it.each([

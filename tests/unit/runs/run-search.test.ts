@@ -97,6 +97,18 @@ const SELECTIONS: readonly RunSelection[] = [
   { plan: '*fund*', ...RANGE },
 ];
 
+it.each([
+  ['ref*', ['refunds']],
+  ['*ders', ['orders']],
+  ['r*s', ['refunds']],
+  ['fund*', []],
+  ['?rd*', []],
+  ['[o]rd*', []],
+])('the workflow pattern %s selects %j', async (plan, names) => {
+  const runs = valueIn(await catalog.search({ plan, limit: 50 }));
+  expect([...new Set(runs.map((run) => run.plan))]).toEqual(names);
+});
+
 it.each(SELECTIONS)('pages through all runs of %j in each order', async (selection) => {
   const oldest = matching(selection).sort(
     ([a, one], [b, other]) => one.started - other.started || (a < b ? -1 : 1),
