@@ -13,8 +13,7 @@ import {
   skeinError,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { laterRunIn } from '../../runs/flow/gate-messages.ts';
-import { shownStateOf } from '../../runs/history/run-states.ts';
+import { laterRunIn, shownStateOf } from '../../runs/history/run-states.ts';
 import type { RunReport, RunState, RunSummary, RunTotals } from '../../runs/index.ts';
 import { askJournals, askNode } from '../shared/ask-node.ts';
 import { addressed } from '../shared/hints.ts';

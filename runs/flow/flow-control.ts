@@ -1,9 +1,10 @@
 /** Connects the runs of a node to their flow control gates. */
 import { INTERNAL_ACCESS, type VirtualActors } from '../../cluster/index.ts';
-import { type FlowGate, failure, type Result, type RunId, success } from '../../contracts/index.ts';
+import { type FlowGate, failure, type Result, success } from '../../contracts/index.ts';
 import type { RunControl } from '../engine/control/run-control.ts';
 import type { FlowGates } from '../engine/run/run-args.ts';
 import type { RunRecord } from '../history/run-record.ts';
+import { laterRun, laterRunIn } from '../history/run-states.ts';
 import type { RunTable } from '../history/run-table.ts';
 import { FLOW_LABEL } from '../workflow/definition.ts';
 import { Arrivals, type ArrivalsParts } from './arrivals.ts';
@@ -13,8 +14,6 @@ import {
   type ClaimAnswer,
   type FlowScope,
   gateKeyOf,
-  laterRun,
-  laterRunIn,
   type QueuedRuns,
 } from './gate-messages.ts';
 import { recordedGates } from './read-gates.ts';
@@ -74,7 +73,7 @@ export class FlowControl implements FlowGates {
    * Returns the later run because of which the debounce would cancel a failed run as soon as it is retried.
    * If the gate is unknown or does not answer, the run's error decides.
    */
-  async supersederOf(record: RunRecord): Promise<RunId | undefined> {
+  async supersederOf(record: RunRecord): Promise<string | undefined> {
     const { admission, started, workflow, outcome } = record;
     if (!workflow || admission.isPastDebounce || outcome?.ok !== false) return undefined;
     const gate = admission.gates?.find(({ kind }) => kind === 'debounce');

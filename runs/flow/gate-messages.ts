@@ -49,10 +49,3 @@ export interface FlowScope {
 /** Returns the key of a gate's actor. Stored gates depend on this formula. */
 export const gateKeyOf = ({ tenant, plan }: FlowScope, { kind, key }: FlowGate): string =>
   `${kind}.${hashOf([tenant, plan, key]).slice(0, 32)}`;
-
-/** Names the run that has superseded another, as the one who cancelled it. */
-export const laterRun = (run: RunId): string => `the later run ${run}`;
-
-/** Returns the later run that the message of a RUN_CANCELLED error names, if it names one. */
-export const laterRunIn = (message: string): RunId | undefined =>
-  /: the later run (run-\w+) cancelled it/.exec(message)?.[1] as RunId | undefined;

@@ -6,8 +6,9 @@ import { type FlowGate, type Result, skeinError, sleep } from '../../contracts/i
 import type { FlowGates } from '../engine/run/run-args.ts';
 import type { RunContext } from '../engine/run/run-context.ts';
 import { type AdmissionRecord, gateSignal } from '../history/admission-record.ts';
+import { laterRun } from '../history/run-states.ts';
 import { codeOf } from '../workflow/definition.ts';
-import { type ClaimAnswer, laterRun } from './gate-messages.ts';
+import type { ClaimAnswer } from './gate-messages.ts';
 
 /** A run that waits only for other runs to reach their gates checks for this long, and is then suspended. */
 const EARLY_WAIT_MS = 30_000;

@@ -35,3 +35,10 @@ export function withPlainStates(selection: RunSelection): RunSelection {
     return others.code === undefined ? plain({ state: 'failed', code: CANCELLED }) : selection;
   return plain({ state: only, ...(only === 'failed' && { withoutCancelled: true }) });
 }
+
+/** Names the run that has superseded another, as the one who cancelled it. */
+export const laterRun = (run: string): string => `the later run ${run}`;
+
+/** Returns the later run that the message of a RUN_CANCELLED error names, if it names one. */
+export const laterRunIn = (message: string): string | undefined =>
+  /: the later run (run-\w+) cancelled it/.exec(message)?.[1];

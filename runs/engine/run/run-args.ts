@@ -88,7 +88,7 @@ export interface KeyHandover {
 export interface FlowGates {
   claim(scope: FlowScope, claim: Claim): Promise<Result<ClaimAnswer>>;
   confirmStart(scope: FlowScope, gate: FlowGate, start: number): Promise<void>;
-  supersederOf(record: RunRecord): Promise<RunId | undefined>;
+  supersederOf(record: RunRecord): Promise<string | undefined>;
   watermark(record: RunRecord, beforeMs: number): Promise<number>;
   leave(record: RunRecord, kept?: readonly FlowGate[]): Promise<void>;
   leaveGate(record: RunRecord, gate: FlowGate): Promise<void>;
