@@ -51,7 +51,7 @@ withChromium('the console', () => {
     const browser = stack.adopt(await openBrowser(), (each) => each.close());
     const page = await browser.newPage({ viewport: { width: 1_100, height: 700 } });
     await page.goto(`${node.httpUrl}/#key=${key}`);
-    await openTab(page, 'Actors');
+    await openTab(page, 'Runs');
     await page.goto(`${node.httpUrl}/#/runs/${runId}`);
     expect(await page.getByText('Guard screen').textContent()).toBe(
       `Guard screen in agent ${BLOCKED}`,

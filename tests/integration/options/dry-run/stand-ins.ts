@@ -166,7 +166,9 @@ const ADMINISTRATION: Replacements = {
       blobStore?.objects !== undefined,
     ]),
   },
-  'ops/doctor/run-doctor.ts': { runDoctor: stopping(({ cluster, access }) => [cluster, access]) },
+  'ops/doctor/run-doctor.ts': {
+    runDoctor: stopping(({ cluster, access, isProduction }) => [cluster, access, isProduction]),
+  },
   'cli/shared/input.ts': { readStdin: returning(ok('the value of a secret')) },
   'cli/config/secrets.ts': { secretsOf: returning(ok([{ name: 'token' }])) },
   'cli/gateway/key-store.ts': {
