@@ -281,7 +281,14 @@ export function startIncarnation(
     workflows: { limiter: idleLimiter(system) },
   });
   const accounts = { wrongStepsOf: async () => ({ ok: true, value: [] }) as const };
-  const control = new RunController({ ...parts, runs, accounts, durability: 'fsynced' });
+  const control = new RunController({
+    // These runs are plans, which use nothing of workflows.
+    workflows: {},
+    ...parts,
+    runs,
+    accounts,
+    durability: 'fsynced',
+  });
   return { runs, control, system, isAlive: () => left > 0 };
 }
 
