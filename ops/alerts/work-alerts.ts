@@ -195,9 +195,9 @@ function regressionAlert(regression: Regression): WorkAlert {
 export function hotKeyAlerts(node: NodeId, hotKeys: readonly HotKey[] = []): readonly Alert[] {
   const alerts = groupsOf(hotKeys, ({ tenant, kind }) => [tenant, kind]).map(([hottest]) => {
     const { tenant, kind, key, queued, isRefusing } = hottest;
-    const effect = isRefusing
-      ? 'is refusing messages'
-      : `is saturated, with ${counted(queued, 'message')} queued`;
+    // Saturation is measured over a period, so the mailbox may be empty at this moment.
+    const backlog = queued > 0 ? `, with ${counted(queued, 'message')} queued` : '';
+    const effect = isRefusing ? 'is refusing messages' : `is saturated${backlog}`;
     return {
       name: `${kind} actors${tenant === DEFAULT_TENANT ? '' : ` of tenant ${tenant}`} are overloaded on ${node}`,
       summary: `the actor ${kind}/${shown(key)} of tenant ${tenant} on ${node} ${effect}, because ${isRefusing ? 'they' : 'messages'} arrive faster than it handles them`,

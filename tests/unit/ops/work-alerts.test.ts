@@ -159,6 +159,15 @@ it('an operator learns nothing about another tenant from any alert', () => {
   expect(alertsVisibleTo({ role: 'admin', tenant: 'globex' }, alerts)).toEqual(alerts);
 });
 
+it('the alert about a saturated actor names its backlog only if it has one', () => {
+  const summaryWith = (queued) =>
+    hotKeyAlerts('n-a', [
+      { tenant: 'acme', kind: 'cart', key: 'ada', queued, isRefusing: false },
+    ])[0].summary;
+  expect(summaryWith(50)).toContain('is saturated, with 50 messages queued, because');
+  expect(summaryWith(0)).toContain('is saturated, because');
+});
+
 it('the list says which nodes are silent or older, and asks an older observer in its own way', async () => {
   const alert = (name) => ({ name, summary: name, advice: '', node: '', sinceMs: 1, isTold: true });
   let nowMs = 5;
