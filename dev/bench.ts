@@ -5,6 +5,7 @@
  *     --json       prints JSON lines instead of a table
  *     --rounds=N   sets the number of rounds (default 5, and 1 for `scheduling` and `overload`)
  *     --only=A,B   measures only Skein and these baselines
+ *     --matching=R measures only the benchmarks of a file that have a metric whose name matches the regular expression R
  *     --complete   fails if a baseline is missing or fails, instead of leaving it out
  *     --against=C  also measures Skein at the commit C, in the same rounds
  *     --packed     measures `runs`, `scheduling` and `overload` on the packed package, installed outside the checkout
@@ -53,6 +54,7 @@ const { values: options, positionals } = parseArgs({
     json: { type: 'boolean', default: false },
     rounds: { type: 'string' },
     only: { type: 'string' },
+    matching: { type: 'string' },
     complete: { type: 'boolean', default: false },
     against: { type: 'string' },
     packed: { type: 'boolean', default: false },
@@ -110,8 +112,9 @@ async function measure(file: string): Promise<{ lines: readonly Line[]; isComple
   printStatus(`${file} ...`);
   const against = isContest(file) ? options.against : undefined;
   if (against !== options.against) printStatus(`  It has no comparison with ${options.against}.`);
-  const passed = Object.entries({ rounds: options.rounds, only: options.only, against }).flatMap(
-    ([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]),
+  const { rounds, only, matching } = options;
+  const passed = Object.entries({ rounds, only, matching, against }).flatMap(([name, value]) =>
+    value === undefined ? [] : [`--${name}=${value}`],
   );
   const args = ['--disable-warning=ExperimentalWarning', join(bench, `${file}.ts`)];
   const child = spawn(process.execPath, [...args, ...passed], {
@@ -131,6 +134,9 @@ async function measure(file: string): Promise<{ lines: readonly Line[]; isComple
 }
 
 const files = chosenFiles();
+const indivisible = options.matching === undefined ? [] : files.filter((file) => !isContest(file));
+if (indivisible.length > 0)
+  refuse(`--matching cannot select within ${indivisible.join(', ')}. Measure those without it.`);
 // The `sandbox` suite downloads its own baseline, and `scheduling` compares Skein with itself.
 if (files.some((file) => file.includes('/') && !/^(sandbox|scheduling)\//.test(file)))
   installBaselines();
@@ -152,6 +158,8 @@ for (const file of files) {
   if (!isComplete) process.exitCode = 1;
   if (!isComplete) printStatus(`${file} failed`);
 }
+if (options.matching !== undefined && found.length === 0 && !process.exitCode)
+  refuse(`No metric matches ${options.matching}.`);
 if (!options.json && found.length > 0) process.stdout.write(`\n${plainTable(found)}`);
 
 const before = readRecorded(RECORDED_FILE);

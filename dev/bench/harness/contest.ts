@@ -88,6 +88,7 @@ export async function contest(
       rounds: { type: 'string' },
       only: { type: 'string' },
       against: { type: 'string' },
+      matching: { type: 'string', default: '' },
     },
   });
   const sessions = benchmarks.map(asSession);
@@ -102,7 +103,9 @@ export async function contest(
     const [own = ''] = Object.keys(session.contestants);
     return runContestant(session.contestants[contestant ?? own]);
   }
+  const pattern = new RegExp(values.matching);
   for (const session of sessions) {
+    if (!Object.keys(session.units).some((name) => pattern.test(name))) continue;
     runRounds(file, session, {
       rounds: Number(values.rounds ?? session.rounds ?? ROUNDS),
       only: values.only?.split(','),
