@@ -2,20 +2,19 @@
 
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import {
-  describeEvent,
   type FaultEvent,
   type FaultPlan,
   forEachSeed,
-  minimize,
   missedFaults,
   nodesOf,
 } from '../../../chaos/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { requireArgument } from '../expectation.ts';
-import { BUILT_IN, type Violation } from './execution.ts';
+import type { Violation } from './execution.ts';
 import { DEFAULT_CLIENTS, DEFAULT_FOR_MS, needsCluster, nodesNamedIn, planOf } from './plan.ts';
 import type { ScenarioFailure, ScenarioReport } from './report.ts';
 import { faultPhaseMs } from './scenario.ts';
+import { shrink, UNREPEATABLE } from './shrink.ts';
 import { exclusively } from './simulation/exclusively.ts';
 import type { PreparedScenario } from './simulation/prepared.ts';
 import {
@@ -50,9 +49,6 @@ export interface ExploreOptions extends Overrides {
   readonly onShrink?: (seed: number, parts: number) => void;
 }
 
-/** Shrinking ends after this many executions. */
-const SHRINK_RUNS_MAX = 400;
-const SINGLES_MAX = 50;
 const SHRUNK_MAX = 5;
 
 /** @throws SkeinException with FAULT_PLAN_INVALID. */
@@ -155,62 +151,4 @@ function faultsWithoutEffect(
       .values()
       .map((fault) => `no seed injected ${fault}; simulate more seeds or a longer time`),
   ];
-}
-
-const UNREPEATABLE: Violation = {
-  invariant: BUILT_IN.isRepeatable,
-  what: 'a second execution of the seed differs; create all state in setUp, and use no real I/O',
-};
-
-const isIdle = ({ violations }: SeedOutcome): boolean =>
-  violations.some(({ invariant }) => invariant === BUILT_IN.observes);
-
-/** Removes clients and faults for as long as the same invariant is violated. */
-export async function shrink(
-  options: SeedOptions,
-  violation: Violation,
-  { run, onShrink }: Required<Pick<ExploreOptions, 'run'>> & Pick<ExploreOptions, 'onShrink'>,
-): Promise<ScenarioFailure> {
-  const violationIn = ({ violations }: SeedOutcome): Violation | undefined =>
-    violations.find(({ invariant }) => invariant === violation.invariant);
-  // An invariant that says that something happens is also violated if no client is left, for another reason.
-  const failsAlike = (outcome: SeedOutcome): boolean =>
-    violationIn(outcome) !== undefined && (isIdle(whole) || !isIdle(outcome));
-  const whole = await run(options);
-  let { parts } = whole;
-  let runs = 0;
-  const reduce = async (letter: string): Promise<void> => {
-    const [some, others] = [true, false].map((is) =>
-      parts.filter((part) => part.startsWith(letter) === is),
-    ) as [string[], string[]];
-    const stillFails = async (candidate: readonly string[]): Promise<boolean> => {
-      const only = letter === 'f' ? [...candidate, ...others] : [...others, ...candidate];
-      if (++runs > SHRINK_RUNS_MAX || !failsAlike(await run({ ...options, only }))) return false;
-      parts = only;
-      onShrink?.(options.seed, parts.length);
-      return true;
-    };
-    // Most violations need a single fault and client, which halving can miss if the others affect their timing.
-    if (some.length > 2)
-      for (const part of some.slice(0, SINGLES_MAX)) if (await stillFails([part])) return;
-    await minimize(some, stillFails);
-  };
-  // Faults go first, because a single one is more likely to meet a victim among all the clients.
-  for (let before = Infinity; violationIn(whole) && parts.length < before;) {
-    before = parts.length;
-    await reduce('f');
-    await reduce('c');
-  }
-  const smallest = await run({ ...options, only: parts, timeline: 'application' });
-  const { invariant, what } = violationIn(smallest) ?? violation;
-  const isRepeated = violationIn(smallest) !== undefined || violation === UNREPEATABLE;
-  return {
-    seed: options.seed,
-    invariant,
-    what: isRepeated ? what : `${what} (${UNREPEATABLE.what})`,
-    only: parts,
-    faults: smallest.schedule.map(describeEvent),
-    shrunkFrom: { faults: whole.schedule.length, clients: options.clients },
-    timeline: smallest.timeline,
-  };
 }

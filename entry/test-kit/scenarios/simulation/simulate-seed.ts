@@ -19,13 +19,13 @@ import {
   valueIn,
 } from '../../../../contracts/index.ts';
 import type { Ending, RunFrame } from '../../../../sandbox/index.ts';
-import { requireArgument } from '../../expectation.ts';
 import { BUILT_IN, Execution, type Violation } from '../execution.ts';
 import { checkScopes, namesIn, needsCluster, scenarioSchedule } from '../plan.ts';
 import { checkCode } from '../scenario.ts';
 import { shown, type Timeline } from '../timeline.ts';
 import { applicationProgram } from './application-program.ts';
 import type { Driver } from './driver.ts';
+import { keptParts } from './kept-parts.ts';
 import type { OwnCode } from './own-code.ts';
 import type { PreparedScenario } from './prepared.ts';
 import { SimulatedStage } from './simulated-stage.ts';
@@ -42,7 +42,7 @@ export interface SimulationSettings {
 
 export interface SeedOptions extends SimulationSettings {
   readonly seed: number;
-  /** Leaves out all faults and clients but these, such as `f2` and `c7`. */
+  /** Leaves out all faults and clients but these, such as `f2` and `c7`. `f2@3500` moves that fault to 3,500 ms. */
   readonly only?: readonly string[] | undefined;
   /** With `nodes`, the timeline also has the log lines of the nodes. By default there is none. */
   readonly timeline?: 'application' | 'nodes' | undefined;
@@ -162,14 +162,9 @@ class SeedSimulation {
     valueIn(checkScopes(plan, names));
     const layout = { nodeIds: this.#simulation.nodeIds, threads: threadNames(threads), forMs };
     const drawn = scenarioSchedule(plan, layout, seed, names);
-    const [faultNumbers, clientNumbers] = [kept('f', drawn.length, only), kept('c', clients, only)];
-    const known = [...faultNumbers.map((n) => `f${n}`), ...clientNumbers.map((n) => `c${n}`)];
-    requireArgument(only?.every((part) => known.includes(part)) ?? true, 'only', {
-      found: only,
-      expected: `some of the ${drawn.length} faults and ${clients} clients of this seed, such as f1 and c1`,
-    });
-    this.#schedule = faultNumbers.map((number) => drawn[number - 1] as FaultEvent);
-    this.#parts = known;
+    const kept = keptParts(drawn, clients, only);
+    this.#schedule = kept.schedule;
+    this.#parts = kept.names;
     const onHit = (fault: string, scope: FaultScope): void => this.#onHit(fault, scope);
     const parts = { scenario, code, stage: this.#stage, timeline: this.#timeline, onHit };
     const execution = new Execution(parts, clients);
@@ -178,7 +173,7 @@ class SeedSimulation {
     for (const id of this.#simulation.nodeIds) this.#fleet.start(id);
     await execution.prepare();
     this.#simulation.zeroMs = clock.wallMs();
-    execution.startClients(clientNumbers, forMs / 2);
+    execution.startClients(kept.clientNumbers, forMs / 2);
     const faults = this.#simulation.inject(this.#schedule, {
       scenario: execution,
       admits: (event) => this.#onInject(event),
@@ -252,12 +247,6 @@ class SeedSimulation {
     return this.#timeline.lines(runs === 'stalled' ? [] : runs);
   }
 }
-
-/** Returns the numbers from 1 to `count` that `only` keeps. */
-const kept = (letter: string, count: number, only: SeedOptions['only']): readonly number[] =>
-  Array.from({ length: count }, (_, at) => at + 1).filter(
-    (number) => only?.includes(`${letter}${number}`) ?? true,
-  );
 
 function outcomeOfTurn(ending: Ending): string {
   if (ending.kind === 'threw') return `throws ${ending.name}: ${ending.message}`;
