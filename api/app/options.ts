@@ -71,6 +71,27 @@ export function checkFields(of: string, options: unknown, known: readonly string
   refuseUnknown(of, options, known);
 }
 
+/**
+ * Throws ARGUMENT_INVALID if `{ dryRun: true }` follows a method's declared parameters. Similar methods take that option, and
+ * this one would ignore it and make the change. Other surplus arguments pass, because callers such as `map` supply some.
+ */
+export function refuseDryRun(method: string, surplus: readonly unknown[]): void {
+  if (surplus.some((argument) => Object(argument).dryRun))
+    throw invalidArgument('options', 'dryRun', `none, because ${method} has no dry run`);
+}
+
+/** Applies `refuseDryRun` to all methods of an object, which must be asynchronous. */
+export function refusingDryRuns<Methods extends object>(methods: Methods): Methods {
+  const entries = Object.entries(methods).map(([name, method]) => [
+    name,
+    async (...args: unknown[]) => {
+      refuseDryRun(name, args.slice(method.length));
+      return method(...args);
+    },
+  ]);
+  return Object.fromEntries(entries);
+}
+
 /** Throws ARGUMENT_INVALID unless the value is a string that is not empty. */
 export function checkText(name: string, value: unknown): void {
   if (typeof value !== 'string' || value === '')

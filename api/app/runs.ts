@@ -8,7 +8,7 @@ import type { RunView } from '../http/run-views.ts';
 import { continuedMessageIn } from './chat-continuation.ts';
 import { chatResponse, nothingToResume } from './chat-response.ts';
 import { EarlyResult } from './early-result.ts';
-import { checkFields, checkText, shown } from './options.ts';
+import { checkFields, checkText, refuseDryRun, shown } from './options.ts';
 import type { Publication } from './publication.ts';
 import type { AppRequest, Requests } from './requests.ts';
 import { isRunId, Results } from './results.ts';
@@ -136,7 +136,8 @@ export class AppRuns {
           holdMs,
         });
       },
-      cancel: async () => {
+      cancel: async (...surplus: unknown[]) => {
+        refuseDryRun('cancel', surplus);
         await requests.send({
           path: `${path}/cancel`,
           body: { graceful: true },

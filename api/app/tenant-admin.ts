@@ -4,7 +4,7 @@ import { invalidArgument } from '../client/http-error.ts';
 import { queryOf } from '../client/request-parts.ts';
 import type { TenantView } from '../http/tenants.ts';
 import { type EraseOptions, erase } from './erasures.ts';
-import { checkFields, checkText, isBaseUrl, shown } from './options.ts';
+import { checkFields, checkText, isBaseUrl, refusingDryRuns, shown } from './options.ts';
 import type { Requests } from './requests.ts';
 
 /** The limits of a tenant, and what its code is offered. A field that is left out has the value of `tenants.yaml`. */
@@ -55,31 +55,32 @@ export const tenantAdmin = (
   requests: Pick<Requests, 'send'>,
   tenant: string,
   urlOf: () => string,
-): TenantAdmin => ({
-  delete: (options) => erase(requests, `${path}/delete`, { name: tenant }, options),
-  configure: (settings = {}) => requests.send({ path, body: { settings } }),
-  status: () => requests.send({ path }),
-  suspend: async () => void (await requests.send({ path, body: { isSuspended: true } })),
-  resume: async () => void (await requests.send({ path, body: { isSuspended: false } })),
-  createKey: async (name, options = {}) => {
-    checkFields('createKey', options, ['role', 'forMs']);
-    return requests.send({ path: `${path}/keys`, body: { name, ...options } });
-  },
-  revokeKey: async (id) => {
-    checkText('id', id);
-    const revocation = { path: `${path}/keys/${encodeURIComponent(id)}/revoke`, body: {} };
-    return (await requests.send<{ wasFound: boolean }>(revocation)).wasFound;
-  },
-  consoleLink: async (name, options = {}) => {
-    checkFields('consoleLink', options, ['role', 'forMs', 'sessionMs', 'url']);
-    const { url = urlOf(), ...terms } = options;
-    if (!isBaseUrl(url))
-      throw invalidArgument('url', shown(url), 'a URL such as https://skein.example.com');
-    const request = { path: `${path}/links`, body: { name, ...terms } };
-    const { link, expires } = await requests.send<Record<'link' | 'expires', string>>(request);
-    return { url: `${url.replace(/\/$/, '')}/#link=${link}`, expires };
-  },
-});
+): TenantAdmin =>
+  refusingDryRuns<TenantAdmin>({
+    delete: (options) => erase(requests, `${path}/delete`, { name: tenant }, options),
+    configure: (settings = {}) => requests.send({ path, body: { settings } }),
+    status: () => requests.send({ path }),
+    suspend: async () => void (await requests.send({ path, body: { isSuspended: true } })),
+    resume: async () => void (await requests.send({ path, body: { isSuspended: false } })),
+    createKey: async (name, options = {}) => {
+      checkFields('createKey', options, ['role', 'forMs']);
+      return requests.send({ path: `${path}/keys`, body: { name, ...options } });
+    },
+    revokeKey: async (id) => {
+      checkText('id', id);
+      const revocation = { path: `${path}/keys/${encodeURIComponent(id)}/revoke`, body: {} };
+      return (await requests.send<{ wasFound: boolean }>(revocation)).wasFound;
+    },
+    consoleLink: async (name, options = {}) => {
+      checkFields('consoleLink', options, ['role', 'forMs', 'sessionMs', 'url']);
+      const { url = urlOf(), ...terms } = options;
+      if (!isBaseUrl(url))
+        throw invalidArgument('url', shown(url), 'a URL such as https://skein.example.com');
+      const request = { path: `${path}/links`, body: { name, ...terms } };
+      const { link, expires } = await requests.send<Record<'link' | 'expires', string>>(request);
+      return { url: `${url.replace(/\/$/, '')}/#link=${link}`, expires };
+    },
+  });
 
 export type ListedTenant = Pick<TenantView, 'name' | 'state'>;
 

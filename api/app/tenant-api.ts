@@ -5,6 +5,7 @@ import { type ActorRepairs, actorRepairs } from '../client/actor-repairs.ts';
 import type { TenantUsage } from '../http/usage.ts';
 import { actorsApi, type TenantActors } from './actor-search.ts';
 import { type EraseOptions, erase, type RunsToErase } from './erasures.ts';
+import { refusingDryRuns } from './options.ts';
 import type { Requests } from './requests.ts';
 import { runsApi, type TenantRuns } from './run-search.ts';
 import { secretsApi, type TenantSecrets } from './secrets.ts';
@@ -28,13 +29,20 @@ export interface TenantApi extends TenantCode, TenantTriggers {
   erase(runs: RunsToErase, options?: EraseOptions): Promise<ErasureReport>;
 }
 
-export const tenantApi = (requests: Pick<Requests, 'send'>): TenantApi => ({
-  ...triggersApi(requests),
-  ...tenantCode(requests),
-  usage: (period) => readUsage(requests, period),
-  runs: runsApi(requests),
-  actors: actorsApi(requests),
-  actorRepairs: actorRepairs((path, body) => requests.send({ path, ...(body && { body }) })),
-  secrets: secretsApi(requests),
-  erase: (runs, options) => erase(requests, '/v1/erasures', runs || {}, options),
-});
+export function tenantApi(requests: Pick<Requests, 'send'>): TenantApi {
+  const [triggers, code] = [triggersApi(requests), tenantCode(requests)];
+  const repairs = actorRepairs((path, body) => requests.send({ path, ...(body && { body }) }));
+  return {
+    ...triggers,
+    ...code,
+    schedules: refusingDryRuns(triggers.schedules),
+    webhooks: refusingDryRuns(triggers.webhooks),
+    deployments: refusingDryRuns(code.deployments),
+    usage: (period) => readUsage(requests, period),
+    runs: runsApi(requests),
+    actors: actorsApi(requests),
+    actorRepairs: refusingDryRuns(repairs),
+    secrets: refusingDryRuns(secretsApi(requests)),
+    erase: (runs, options) => erase(requests, '/v1/erasures', runs || {}, options),
+  };
+}
