@@ -74,20 +74,54 @@ export function outgoingRow(
 
 const queueOf = (field: string): string => field.slice(0, -NUMBER_LENGTH);
 
-/** Returns the deletions of the messages that a tenant's actors have sent to its actors and runs. */
-export function messageDeletions({ rows }: ActorPartition, tenant: string): readonly Row[] {
+/** Selects the starts of runs that a tenant's actors have requested with a label, such as `customer=ada`. */
+export interface LabelledStarts {
+  readonly tenant: string;
+  readonly label: string;
+  readonly untilMs?: number | undefined;
+}
+
+/** The fields of a message for `RUNS_KIND` by which an erasure selects it. */
+interface RunsPayload {
+  readonly sender?: { readonly tenant: string };
+  readonly request?: { readonly options?: { readonly labels?: object } };
+  readonly requestedAtMs?: number;
+}
+
+function deletionsOf(
+  { rows }: ActorPartition,
+  isSelected: (message: OutgoingMessage, forRuns: RunsPayload | undefined) => boolean | undefined,
+): readonly Row[] {
   const deletions: Row[] = [];
   for (const [field, text] of rows.range(OUTBOX_KEY, withPrefix(FIELD.outgoing))) {
     const [kind, key]: string[] = JSON.parse(queueOf(field).slice(FIELD.outgoing.length));
-    const { type, payload, from } = JSON.parse(text);
-    const isOwn =
-      kind === RUNS_KIND
-        ? payload?.sender?.tenant === tenant
-        : (from ?? (type === 'message' ? key : undefined))?.startsWith(`${tenant}/`);
-    if (isOwn) deletions.push([OUTBOX_KEY, field, null]);
+    const message = { kind, key, ...JSON.parse(text) };
+    if (isSelected(message, kind === RUNS_KIND ? message.payload : undefined))
+      deletions.push([OUTBOX_KEY, field, null]);
   }
   return deletions;
 }
+
+/** Returns the deletions of the messages that a tenant's actors have sent to its actors and runs. */
+export const messageDeletions = (partition: ActorPartition, tenant: string): readonly Row[] =>
+  deletionsOf(partition, ({ key, type, from }, forRuns) =>
+    forRuns
+      ? forRuns.sender?.tenant === tenant
+      : (from ?? (type === 'message' ? key : undefined))?.startsWith(`${tenant}/`),
+  );
+
+/** Returns the deletions of the selected starts, which may be waiting for a quota or an approval. */
+export const startDeletions = (
+  partition: ActorPartition,
+  { tenant, label, untilMs = Infinity }: LabelledStarts,
+): readonly Row[] =>
+  deletionsOf(
+    partition,
+    (_message, { sender, request, requestedAtMs = 0 } = {}) =>
+      sender?.tenant === tenant &&
+      requestedAtMs <= untilMs &&
+      Object.entries(request?.options?.labels ?? {}).some((each) => each.join('=') === label),
+  );
 
 export class Outbox {
   readonly #parts: OutboxParts;

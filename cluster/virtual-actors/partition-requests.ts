@@ -30,7 +30,7 @@ import { FAILURES_MIN, type FailingRows } from './failing-rows.ts';
 import { failingWorkIn } from './failing-work.ts';
 import type { HostedType } from './hosted-type.ts';
 import { DUE } from './live-actor.ts';
-import { messageDeletions } from './outbox.ts';
+import { type LabelledStarts, messageDeletions, startDeletions } from './outbox.ts';
 import type { Reminder } from './reminders.ts';
 import { isPaused, type RepairHome, type RepairRequest, Repairs } from './repairs.ts';
 import {
@@ -77,6 +77,8 @@ export interface Requests {
   readonly $measure: readonly [tenant: string, number];
   /** Deletes some of a tenant's rows, and replies with the number of actors, or with null if no row was left. */
   readonly $erase: readonly [tenant: string, number | null];
+  /** Deletes starts of runs from the outbox and the cluster's storage, and replies with their number. */
+  readonly $withdraw: readonly [LabelledStarts, number];
   /** Removes a tenant's deleted rows from the cluster's storage. */
   readonly $purge: readonly [tenant: string, null];
 }
@@ -95,6 +97,7 @@ const REQUESTS: ReadonlySet<string> = new Set<keyof Requests>([
   '$import',
   '$measure',
   '$erase',
+  '$withdraw',
   '$purge',
 ]);
 
@@ -174,6 +177,7 @@ export class PartitionRequests {
     if (type === '$census') return this.#census(payload);
     if (type === '$measure') return bytesOfTenant(this.#home.partition.rows, payload);
     if (type === '$erase') return this.#erase(payload);
+    if (type === '$withdraw') return this.#withdraw(payload);
     if (type === '$purge') return this.#purge(payload);
     return type === '$list' ? this.#list(payload) : this.#store(key, payload);
   }
@@ -359,6 +363,16 @@ export class PartitionRequests {
     deactivate();
     valueIn(await partition.commit(deletions));
     return countActors(deletions);
+  }
+
+  async #withdraw(starts: LabelledStarts): Promise<number> {
+    const { partition } = this.#home;
+    valueIn(await partition.settled());
+    const deletions = startDeletions(partition, starts);
+    if (deletions.length === 0) return 0;
+    valueIn(await partition.commit(deletions));
+    await this.#purge(starts.tenant);
+    return deletions.length;
   }
 
   async #purge(tenant: string): Promise<null> {

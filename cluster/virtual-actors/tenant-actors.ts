@@ -3,6 +3,7 @@
 import { failure, type Result, SkeinException, valueIn } from '../../contracts/index.ts';
 import type { ActorQueries } from './actor-queries.ts';
 import { type Census, type CensusPage, mergeCensus } from './census.ts';
+import type { LabelledStarts } from './outbox.ts';
 import type { Requests } from './partition-requests.ts';
 import type { Route, Router } from './router.ts';
 import { formOf } from './type-access.ts';
@@ -55,6 +56,14 @@ export class TenantActors {
       }
   }
 
+  /** Deletes the selected starts of runs that are still in the actors' outboxes, and returns their number. */
+  async withdrawStarts(starts: LabelledStarts): Promise<number> {
+    let count = 0;
+    for (const route of await this.#routes(['durable']))
+      count += await this.#request(route, '$withdraw', starts);
+    return count;
+  }
+
   /** Removes the erased actors from the cluster's streams. */
   async purge(tenant: string): Promise<void> {
     for (const route of await this.#routes(['durable', 'internal']))
@@ -105,7 +114,7 @@ export class TenantActors {
     );
   }
 
-  async #request<T extends '$census' | '$measure' | '$erase' | '$purge'>(
+  async #request<T extends '$census' | '$measure' | '$erase' | '$withdraw' | '$purge'>(
     route: Route,
     type: T,
     payload: Requests[T][0],

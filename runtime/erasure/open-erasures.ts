@@ -21,6 +21,8 @@ import {
   type RunFilter,
   type RunSummary,
   type RunTable,
+  type RunTarget,
+  refuseBeforeUpgrade,
   type StoredTraces,
 } from '../../runs/index.ts';
 import { LOG_FOLDER, SPAN_FOLDER } from '../../telemetry/index.ts';
@@ -141,6 +143,18 @@ async function scrub(
   await node.cleanup.scrub();
 }
 
+async function withdrawStartsOfActors(
+  node: Sources,
+  tenant: string,
+  { label, untilMs }: RunTarget,
+): Promise<number> {
+  // The nodes of the previous release do not know the request.
+  const isMixed = refuseBeforeUpgrade('label', node.base.opened.stores.activeFormat?.());
+  if (label === undefined || isMixed || !node.actors) return 0;
+  valueIn(await node.actors.hostDeployed());
+  return tenantActorsOf(node).withdrawStarts({ tenant, label, untilMs });
+}
+
 function erasableData(node: Sources, eraser: RunEraser, search: Search): ErasableData {
   const { partitioned } = node;
   const {
@@ -167,7 +181,9 @@ function erasableData(node: Sources, eraser: RunEraser, search: Search): Erasabl
       await node.triggers.events.eraseKept(tenant, { runs: ids });
       return atOwners('delete', runs);
     },
-    withdrawRuns: (tenant, target) => node.triggers.events.erase(tenant, target),
+    withdrawRuns: async (tenant, target) =>
+      (await withdrawStartsOfActors(node, tenant, target)) +
+      (await node.triggers.events.erase(tenant, target)),
     hasFailureHandlers: () => node.triggers.failures.actor.hostIfUsed(),
     deleteTenant: (tenant) => data.delete(tenant),
     purge: async (tenant, isDeleted) => {
