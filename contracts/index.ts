@@ -166,6 +166,7 @@ export {
   type Usage,
   whyFailed,
 } from './errors/outcome.ts';
+export { describeRunState } from './errors/run-errors.ts';
 export { sourcePositionOf, stackOf } from './errors/stack-of.ts';
 export { tenantOverload } from './errors/tenant-overload.ts';
 export { thrownText } from './errors/thrown-text.ts';

@@ -55,7 +55,7 @@ const ScheduleStatusSchema = Type.Object(
     skipped: Type.Integer({
       minimum: 0,
       description:
-        'How often no run started, because the previous one was unfinished or no node was available.',
+        'How often no run started, because the previous one was unfinished, no node was available, or the start was refused.',
     }),
     error: Type.Union([Type.String(), Type.Null()], {
       description:

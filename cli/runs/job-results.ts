@@ -1,5 +1,11 @@
 /** Prints what an action on a filter has done with each run. */
-import { counted, type JobAction, printable, SKIP_REASONS } from '../../contracts/index.ts';
+import {
+  counted,
+  describeRunState,
+  type JobAction,
+  printable,
+  SKIP_REASONS,
+} from '../../contracts/index.ts';
 import { type JobTotals, NO_TOTALS, withResults } from '../../runs/index.ts';
 import type { JobResults } from '../../runtime/index.ts';
 import { printHint, printJson, printLine, printNote, reportError } from '../shared/output.ts';
@@ -76,6 +82,10 @@ export class ResultPrinter {
     if (dryRun) {
       const count = counted(Math.min(runs.pending, limit ?? runs.pending), 'run');
       printNote(`Without --dry-run, this would ${action} ${count}.`);
+      if (runs.pending > 0 && (action === 'retry' || action === 'upgrade'))
+        printNote(
+          `A dry run replays no code, so the ${action} may still be refused for some of them.`,
+        );
       return 0;
     }
     if (runs.pending > 0) {
@@ -95,10 +105,12 @@ export class ResultPrinter {
     else printLine(run);
   }
 
-  #skip({ run, reason = '', detail }: RunResult): void {
+  #skip({ run, reason = '', detail = '' }: RunResult): void {
     if (reason === 'WITH_PARENT' || reason === 'OVER_LIMIT') return;
     const what =
-      reason === 'RUN_CONFLICT' ? `each run that is ${detail}` : (SKIP_NOTES[reason] ?? reason);
+      reason === 'RUN_CONFLICT'
+        ? `each run that ${describeRunState(detail)}`
+        : (SKIP_NOTES[reason] ?? reason);
     const ids = this.#skipped.get(what) ?? [];
     this.#skipped.set(what, ids);
     ids.push(run);

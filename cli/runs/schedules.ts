@@ -1,6 +1,6 @@
 /** `skein schedules`: lists and controls scheduled plans. */
 
-import { failure, printable } from '../../contracts/index.ts';
+import { counted, failure, printable } from '../../contracts/index.ts';
 import { realClock } from '../../host/clock.ts';
 import type { ScheduleView } from '../../runs/index.ts';
 import type { ConfigView } from '../../runtime/index.ts';
@@ -109,7 +109,11 @@ function rowsOf({
   return [
     [name, next, ...before],
     ...(skipped > 0
-      ? [dim(`  ${skipped} runs skipped: too late, or the previous run was still active`)]
+      ? [
+          dim(
+            `  ${counted(skipped, 'occurrence')} skipped: late, behind an unfinished run, or unable to start`,
+          ),
+        ]
       : []),
     ...(warning === undefined ? [] : [`  warning: ${printable(warning)}`]),
     ...(error === null ? [] : [red(`  ${printable(error)}`)]),

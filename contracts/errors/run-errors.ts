@@ -12,6 +12,10 @@ const RUN_STATE_PHRASES: Readonly<Record<string, string>> = {
   'taken back': 'was rolled back',
 };
 
+/** Returns the words that follow "the run" for the `state` of a RUN_CONFLICT. */
+export const describeRunState = (state: string): string =>
+  RUN_STATE_PHRASES[state] ?? `is ${state}`;
+
 /** Replay compares the details of TAPE_DIVERGED, so their fixed values are reworded only here. */
 function describeDivergence(found: string, expected: string): string {
   const recording =
@@ -58,7 +62,7 @@ export const RUN_ERRORS = {
     'final',
   )<{ runId: string; state: string; wish: string }>(
     (d) =>
-      `cannot ${d.wish} ${d.runId}: the run ${RUN_STATE_PHRASES[d.state] ?? `is ${d.state}`}${d.wish === 'fork' ? ', and only a finished run can be forked' : d.state === 'paused' ? '; `skein runs resume` resumes it' : ''}`,
+      `cannot ${d.wish} ${d.runId}: the run ${describeRunState(d.state)}${d.wish === 'fork' ? ', and only a finished run can be forked' : d.state === 'paused' ? '; `skein runs resume` resumes it' : ''}`,
     'The run’s current state does not allow this operation. `skein runs show ID` shows the state. A finished run that cannot be retried, such as a compensated one, can be started again as a new run with `skein fork ID`.',
   ),
   TRACE_NOT_FOUND: missing<{ correlationId: string }>(

@@ -35,5 +35,7 @@ it('retries the oldest run first, and no child whose parent has handled its fail
   await untilIdle();
   expect(charged.sort()).toEqual(['detached', 'plain']);
   expect(stdout.split(' ')[0]).toBe(oldest.runId);
-  expect(stderr).toMatch(/Skipped children.*run-.*Skipped each run.*run-/s);
+  expect(stderr).toMatch(
+    /Skipped children.*run-.*Skipped each run that made further calls.*fork it instead: run-/s,
+  );
 });
