@@ -91,6 +91,8 @@ export interface ExecutionRequest {
   readonly isDelegated?: true;
   /** See `RunRequest.mayReuseContext`. */
   readonly mayReuseContext?: true;
+  /** Set if an earlier attempt of an actor's turn has failed. The turn's calls of other actors then get new idempotency keys. */
+  readonly attemptId?: string;
   /** An actor's turn that has had no effect ends at a request for which a limited host has no room. */
   readonly stopsAtLimit?: boolean;
   /** See `RunRequest.yieldsHost`. */

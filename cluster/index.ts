@@ -109,6 +109,7 @@ export type { FencingToken } from './virtual-actors/fencing-token.ts';
 export type { LocalMailbox } from './virtual-actors/live-actor.ts';
 export {
   addReceipt,
+  generatedKey,
   type KeyedMessage,
   keyedMessage,
   type MessageReceipt,

@@ -20,6 +20,7 @@ import {
   failure,
   type Json,
   LIMITS,
+  mayBeProcessed,
   type Result,
   SkeinException,
   success,
@@ -32,6 +33,7 @@ import { isTooLarge } from './inspect-code.ts';
 import { isReadOnly } from './read-only-turn.ts';
 import { runRequestsIn, sendRunRequests } from './run-messages.ts';
 import { type IsSharedKind, namesOfStored } from './stored-address.ts';
+import { TurnAttempts } from './turn-attempts.ts';
 import { codeIdOf } from './turn-input.ts';
 import { actorName, failureOfStopped, failureOfUnfit } from './turn-output.ts';
 import type {
@@ -115,6 +117,7 @@ export function durableActorType(
   isSharedKind?: IsSharedKind,
 ): DurableActorType {
   const unheard = new UnheardFailures();
+  const attempts = new TurnAttempts();
   const turn = async (
     state: StoredActorState,
     cause: TurnCause,
@@ -139,6 +142,7 @@ export function durableActorType(
         address,
         cause,
         task,
+        attemptId: attempts.idOf(task),
         trace,
         callerTrace,
         context,
@@ -156,6 +160,7 @@ export function durableActorType(
     if (ended.ok || isFinal(ended)) ctx.meter?.(tenant, { actorCalls: 1 });
     const fail = (failed: Failure): Failure => {
       ctx.describe?.({ error: failed.error });
+      if (isFinal(failed) && !mayBeProcessed(failed.error)) attempts.fail(task, ctx.random);
       return failed;
     };
     if (!ended.ok) return fail(ended);

@@ -38,6 +38,7 @@ export interface PoolCall
   extends Pick<
     Invocation,
     | 'startByMs'
+    | 'attemptId'
     | 'entry'
     | 'storage'
     | 'callerTrace'

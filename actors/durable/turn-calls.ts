@@ -137,13 +137,13 @@ export class TurnCalls {
 
   #effects(secret: HostEffects['secret'], wallMs: number): HostEffects {
     const { system, services } = this.#deps;
-    const { tenant, task, address, context } = this.#turn;
+    const { tenant, task, address, context, attemptId } = this.#turn;
     if (!services?.effects) return {};
     const send = this.#sender();
     const client = sendingAs(httpClientOf(system), { tenant, actorKind: this.#turn.skill });
     const hosts = services.limitedHosts;
     return {
-      ...remoteServices(services.effects, send, { from: address, context }),
+      ...remoteServices(services.effects, send, { from: address, attemptId, context }),
       http: hosts
         ? withHostLimits(client, {
             hosts,

@@ -54,6 +54,7 @@ import {
 import { OutputSender } from './output-sender.ts';
 import { OpenStorages } from './storage-reads.ts';
 import { TextTaps } from './text-taps.ts';
+import { keyOfTurnCall } from './turn-call-keys.ts';
 
 /** An HTTP request that needs a permit of its host. */
 export interface HostRequest {
@@ -265,11 +266,13 @@ export function remoteServices(
   send: Detached,
   {
     from,
+    attemptId,
     output,
     deployment,
     context,
   }: {
     readonly from?: string | undefined;
+    readonly attemptId?: string | undefined;
     readonly output?: OutputSender | undefined;
     readonly deployment?: DeploymentVersion | undefined;
     readonly context?: CallerContext | undefined;
@@ -283,6 +286,11 @@ export function remoteServices(
     ...(deployment && { version: formatDeployment(deployment) }),
     ...(context && { context }),
   };
+  const sentBySender = (call: ActorCall, callId: string | undefined): ActorCall => ({
+    ...call,
+    ...sender,
+    ...(from && callId && { turnKey: keyOfTurnCall(call, callId, attemptId) }),
+  });
   let taps = 0;
   const completeTapped = async (
     request: Completion,
@@ -330,12 +338,12 @@ export function remoteServices(
       serve: async (call) => answered(await send.ask(effects, 'memory', call, within(ASK_MS))),
     },
     actor: {
-      ask: async (request) => {
-        const call = { ...request, ...sender, ...(from !== undefined && { from }) };
+      ask: async (request, callId) => {
+        const call = { ...sentBySender(request, callId), ...(from !== undefined && { from }) };
         return answered(await send.ask(effects, 'askActor', call, within(call.timeoutMs)));
       },
-      tell: async (call) =>
-        answered(await send.ask(effects, 'tellActor', { ...call, ...sender }, within(ASK_MS))),
+      tell: async (call, callId) =>
+        answered(await send.ask(effects, 'tellActor', sentBySender(call, callId), within(ASK_MS))),
     },
   };
 }

@@ -327,6 +327,7 @@ function effectsOf(
   return {
     ...remoteServices(effects, send, {
       from,
+      attemptId: request.attemptId,
       output,
       deployment: state.skill.deployment,
       context: request.callerContext,

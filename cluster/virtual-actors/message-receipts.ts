@@ -30,8 +30,10 @@ export interface KeyedMessage {
   readonly receipt: readonly [key: string, content: string];
 }
 
-/** The keys that `skein/client` generates for the retries of one call (api/client/actor-calls.ts). */
+/** The keys that `skein/client` (api/client/actor-calls.ts) and an actor's turn generate for the repeats of one call. */
 const GENERATED_KEY = /^skein-auto-[0-9a-f]{32}$/;
+/** Returns such a key for a hexadecimal digest. Its receipt expires soon, and displaces no other. */
+export const generatedKey = (digest: string): string => `skein-auto-${digest.slice(0, 32)}`;
 const HASH_LENGTH = 16;
 const shortHash = (value: Json): string =>
   hash('sha256', canonicalJson(value)).slice(0, HASH_LENGTH);

@@ -6,18 +6,56 @@
 import type { ActorWaits } from '../../actors/index.ts';
 import { moduleKey, storedName } from '../../actors/index.ts';
 import { formatVirtualAddress } from '../../cluster/index.ts';
-import { failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
+import {
+  failure,
+  isOutage,
+  isUnsafeToRepeat,
+  type Json,
+  LIMITS,
+  mayBeProcessed,
+  type Ports,
+  type Result,
+  sleep,
+  success,
+} from '../../contracts/index.ts';
 import type { ActorCall, Actors } from '../../sandbox/index.ts';
 import type { NodeActors } from './durable-actors.ts';
 
+const REPEAT_MS = 100;
+
+/** Returns whether an outage has swallowed a reply. A turn that has itself failed with such an error must not be repeated. */
+const isReplyLost = (answer: Result<Json>): boolean =>
+  !answer.ok &&
+  isOutage(answer.error) &&
+  mayBeProcessed(answer.error) &&
+  !isUnsafeToRepeat(answer.error);
+
 /** `actors` returns undefined until the node is ready. */
-export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWaits): Actors {
+export function actorCalls(
+  actors: () => NodeActors | undefined,
+  waits: ActorWaits,
+  { clock, timers }: Pick<Ports, 'clock' | 'timers'>,
+): Actors {
   let inFlight = 0;
   const ask = (call: ActorCall): Promise<Result<Json>> => {
     const { from } = call;
     const { kind, tenant, key } = storedName(call, actors()?.isSharedKind);
     const to = formatVirtualAddress({ kind, key: moduleKey(tenant, key) });
-    return from === undefined ? deliver(call) : waits.during(from, to, deliver(call, from));
+    return from === undefined ? deliver(call) : waits.during(from, to, askInTurn(call, from));
+  };
+  /** A turn cannot be suspended as a skill is, so it waits here for the receiver's next owner. */
+  const askInTurn = async (call: ActorCall, from: string): Promise<Result<Json>> => {
+    const endMs = clock.monotonicMs() + call.timeoutMs;
+    const first = await deliver(call, from);
+    if (call.turnKey === undefined || !isReplyLost(first)) return first;
+    for (;;) {
+      await sleep(timers, REPEAT_MS);
+      const timeoutMs = Math.floor(endMs - clock.monotonicMs());
+      // The error of a repeat could say that the call was not processed, which only the first one knows.
+      if (timeoutMs < 1) return first;
+      const answer = await deliver({ ...call, timeoutMs }, from);
+      if (answer.ok || !answer.error.retryable) return answer;
+    }
   };
   const deliver = async (call: ActorCall, from?: string): Promise<Result<Json>> => {
     const packages = actors();
@@ -29,6 +67,7 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
       tenant,
       timeoutMs,
       idempotencyKey,
+      turnKey,
       callerTrace,
       context,
     } = call;
@@ -42,6 +81,7 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
       timeoutMs,
       ...(callerTrace && { callerTrace }),
       ...(context && { context }),
+      ...(turnKey && { idempotencyKey: turnKey }),
     };
     const caller = { kind: 'code', ...(call.version && { version: call.version }) } as const;
     if (idempotencyKey === undefined) return packages.askAs({ from, caller }, message);

@@ -165,7 +165,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     memories: {
       serve: (call: MemoryCall) => serveMemory(call, parts),
     },
-    actors: actorCalls(parts.actors, waits),
+    actors: actorCalls(parts.actors, waits, ports),
     calls: new HaltableCalls(parts.halted),
   };
   const ref = treeOf(system).start('services', 'effects', effectsActor, effects);

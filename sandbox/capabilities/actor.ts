@@ -41,7 +41,7 @@ export const actor: Capability<'actor'> = {
       return malformed('actor', `the body exceeds ${LIMITS.hostCallArgumentBytes} bytes`);
     return kinds.includes(kind) ? undefined : denied('actor', `actor type ${kind} was not granted`);
   },
-  serve: ({ name, args, tenant, writer, callerTrace }, _grant, actors) => {
+  serve: ({ name, args, tenant, writer, callerTrace, idempotencyKey: callId }, _grant, actors) => {
     const [kind, key, message] = args as readonly string[] as [string, string, string];
     const options = (args[4] ?? {}) as Partial<ActorCall>;
     const { timeoutMs = TIMEOUT_MS, isBodyOmitted = args.length < 4 } = options;
@@ -55,8 +55,8 @@ export const actor: Capability<'actor'> = {
       timeoutMs,
       ...(callerTrace && { callerTrace }),
     };
-    if (name === 'actor.tell') return actors.tell(call);
-    return actors.ask(writer === undefined ? call : { ...call, idempotencyKey: writer });
+    if (name === 'actor.tell') return actors.tell(call, callId);
+    return actors.ask(writer === undefined ? call : { ...call, idempotencyKey: writer }, callId);
   },
   actionOf: ({ args: [kind, key, message] }) => ({
     resource: { type: 'ActorKind', id: resourceId(kind) },

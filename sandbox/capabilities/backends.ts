@@ -33,23 +33,25 @@ export interface ActorCall {
   readonly version?: string;
   /** @internal Set for an ask that is sent again after an outage. */
   readonly idempotencyKey?: string;
+  /** @internal The idempotency key of a call that an actor's turn makes. */
+  readonly turnKey?: string;
   /** @internal The span that makes the call. */
   readonly callerTrace?: TraceHeaders;
   /** The context of the work that makes the call. */
   readonly context?: CallerContext;
 }
 
-/** Delivers messages from skills to virtual actors. */
+/** Delivers messages from skills to virtual actors. `callId` identifies a call in every attempt of its task. */
 export interface Actors {
   /**
    * Resolves with the reply. Fails with the turn's error, VIRTUAL_* or ASK_TIMEOUT. Never rejects.
    */
-  readonly ask: (call: ActorCall) => Promise<Result<Json>>;
+  readonly ask: (call: ActorCall, callId?: string) => Promise<Result<Json>>;
   /**
    * Resolves with null once the message is sent; its outcome is not reported. Fails with
    * OVERLOADED. Never rejects.
    */
-  readonly tell: (call: ActorCall) => Promise<Result<Json>>;
+  readonly tell: (call: ActorCall, callId?: string) => Promise<Result<Json>>;
 }
 
 /** The workspace of one run. Never rejects. */
