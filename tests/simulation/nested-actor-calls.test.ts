@@ -28,7 +28,11 @@ async function bidRepeatedly(app, { id, number }) {
 
 it.for([
   ['the crash of a single node', 1, { fault: 'crash-node', atMs: 1_500, forMs: 1_000 }],
-  ['the crash of one of three nodes', 3, { fault: 'crash-node', atMs: 1_500, forMs: 9_000 }],
+  [
+    'the crash of one of three nodes',
+    3,
+    { fault: 'crash-node', target: { names: ['n-1'] }, atMs: 1_500, forMs: 9_000 },
+  ],
   [
     'lost replies',
     1,
