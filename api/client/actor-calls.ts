@@ -83,7 +83,7 @@ export async function callActor(
   });
   try {
     const outage = permit.outageSince(call.calledMs, timeoutMs);
-    if (outage) throw noReply(call, outage);
+    if (outage) throw notSentAfter(call, outage);
     return await sendCall(connection, call, permit);
   } finally {
     permit.release();
@@ -184,6 +184,12 @@ function answered(permit: Permit, sentMs: number): void {
   const isQuick = performance.now() - sentMs < quickMs;
   lane.limit = isQuick ? Math.min(most, lane.limit + 1) : Math.max(least, lane.limit - 1);
   permit.answered();
+}
+
+/** The error of an earlier call may say that its outcome is unknown, which is not true of this one. */
+function notSentAfter(call: ActorCall, cause: SkeinHttpError): SkeinHttpError {
+  const earlier = new Error(`an earlier call has failed with ${cause.message}`);
+  return Object.assign(noReply(call, earlier, undefined, cause.correlationId), { cause });
 }
 
 /** `keyInDoubt` is the idempotency key of a call that may have been processed. */

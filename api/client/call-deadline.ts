@@ -10,7 +10,7 @@ export interface CallDeadlineParts {
   readonly longestMs: number;
   /** A call that was refused as overloaded or unreachable is not sent again this close to its deadline. */
   readonly replyMs: number;
-  readonly queue: Pick<RequestQueue, 'answeredMs' | 'overloadedMs' | 'retries'>;
+  readonly queue: Pick<RequestQueue, 'answeredMs' | 'busyMs' | 'retries'>;
   readonly lane: Permit['lane'];
 }
 
@@ -63,8 +63,10 @@ export class CallDeadline {
   #progressMs(error: SkeinHttpError | undefined): number {
     const { queue, lane } = this.#parts;
     if (error?.code === 'OVERLOADED') return queue.answeredMs;
+    // The overloaded actor may be one that many others call.
+    if (error?.code === 'ACTOR_OVERLOADED') return Math.max(lane.outage.answeredMs, queue.busyMs);
     if (error?.status === TOO_MANY_REQUESTS) return lane.outage.answeredMs;
     // An overloaded node can be too slow even to refuse a call in time.
-    return Math.min(queue.answeredMs, queue.overloadedMs);
+    return queue.busyMs;
   }
 }

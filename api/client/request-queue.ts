@@ -93,6 +93,7 @@ export class RequestQueue {
   readonly #window: RequestWindow<Permit>;
   #open = 0;
   #waiting = 0;
+  /** When a node last refused a request as overloaded, or showed congestion. */
   #overloadedMs = Number.NEGATIVE_INFINITY;
   /** The calls since the last dispatch. */
   #arrivals = 0;
@@ -111,9 +112,9 @@ export class RequestQueue {
     return this.#outage.answeredMs;
   }
 
-  /** The time at which a node last refused a request as overloaded, or showed congestion. */
-  get overloadedMs(): number {
-    return this.#overloadedMs;
+  /** The latest time until which the nodes were both overloaded and answering. Errors then mean that a call must wait. */
+  get busyMs(): number {
+    return Math.min(this.answeredMs, this.#overloadedMs);
   }
 
   /** Resolves when the request may be sent. Rejects with OVERLOADED, or with the reason of the signal. */
@@ -255,7 +256,7 @@ export class RequestQueue {
         if (isNodeFailure(error)) this.#outage.failed(error);
       },
       outageSince: (calledMs, durationMs) =>
-        lane.outage.errorThroughout(calledMs, durationMs) ??
+        lane.outage.errorThroughout(Math.max(calledMs, this.busyMs), durationMs) ??
         this.#outage.errorThroughout(calledMs, durationMs),
       release: () => {
         this.#window.delete(permit);

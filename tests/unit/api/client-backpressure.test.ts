@@ -169,6 +169,30 @@ it('a burst to many slow actors is only delayed, although it queues in the node 
   expect(tookMs).toBeLessThan(42_000);
 });
 
+it('a call that waits in the client outlasts the refusals of its actor, while others are answered', async () => {
+  const untilMs = Date.now() + 30_000;
+  const turn = serial(100);
+  const { call } = nodeWith(({ key }) =>
+    key === 'refused' && Date.now() < untilMs ? problem('OVERLOADED', 429) : turn(),
+  );
+  // The first call gives up, and a waiting one takes its place.
+  const calls = [
+    call('refused', { timeoutMs: 20_000 }),
+    ...times(20, () => call('refused')),
+    ...times(400, (index) => call(index % 2)),
+  ];
+  expect((await outcomes(calls)).counts).toEqual({ ok: 420, OVERLOADED: 1 });
+});
+
+it('a call whose method calls an overloaded actor waits while the node is overloaded and answers others', async () => {
+  const untilMs = Date.now() + 20_000;
+  const host = limitedHost();
+  const { call } = nodeWith((body) =>
+    body.key === 'outer' && Date.now() < untilMs ? problem('ACTOR_OVERLOADED', 429) : host(body),
+  );
+  expect((await outcomes([call('outer'), ...times(300, call)])).counts).toEqual({ ok: 301 });
+});
+
 it('a call that gets no reply times out once the overload is over, although others are answered', async () => {
   const overloadedUntilMs = Date.now() + 20_000;
   const { call } = nodeWith(({ key }) => {
