@@ -37,7 +37,7 @@ export type SendEvent<Events, Rest extends unknown[]> = <Name extends string>(
 export type NameOrDefinition<Declared> =
   string | { readonly name: string; readonly '~declared'?: Declared };
 
-/** A run ID, or the latest run that a workflow has for a business key. */
+/** A run ID, the `id` with which a run was started, or the latest run that a workflow has for a business key. */
 export type AddressOf<Declared> =
   string | { readonly workflow: NameOrDefinition<Declared>; readonly key: string };
 

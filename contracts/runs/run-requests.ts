@@ -33,7 +33,8 @@ const OptionsSchema = Type.Object(
   },
   closed,
 );
-const run = Type.Union([name, Type.Object({ workflow: name, key: BusinessKeySchema }, closed)]);
+const id = Type.String({ minLength: 1, maxLength: CALLER_ID_LENGTH_MAX });
+const run = Type.Union([id, Type.Object({ workflow: name, key: BusinessKeySchema }, closed)]);
 const StartSchema = Type.Object({
   action: Type.Literal('start'),
   workflow: name,
@@ -46,12 +47,7 @@ const PublishSchema = Type.Object({
   action: Type.Literal('publish'),
   name: Type.String({ pattern: EVENT_NAME, takes: EVENT_NAME_CHARACTERS }),
   payload: json,
-  options: Type.Optional(
-    Type.Object(
-      { id: Type.Optional(Type.String({ minLength: 1, maxLength: CALLER_ID_LENGTH_MAX })) },
-      closed,
-    ),
-  ),
+  options: Type.Optional(Type.Object({ id: Type.Optional(id) }, closed)),
 });
 
 /** A call of `ctx.runs`. */

@@ -8,6 +8,7 @@ import {
   isRunId,
   type Json,
   type Result,
+  runIdForKey,
   type SkeinError,
   type SkillPackage,
   success,
@@ -100,11 +101,16 @@ export async function sendToRun(
   const { sender, deliver, callerTrace } = sending;
   const { tenant } = sender;
   const { run: to } = request;
-  const [run, key] = typeof to === 'string' ? [to] : [idOfKey(tenant, to.workflow, to.key), to.key];
-  if (!isRunId(run)) return failure('RUN_NOT_FOUND', { runId: run });
+  const [run, key] =
+    typeof to === 'string'
+      ? [isRunId(to) ? to : runIdForKey(tenant, to)]
+      : [idOfKey(tenant, to.workflow, to.key), to.key];
   const envelope = { tenant, run, key, by: sender.by, idempotencyKey: idempotencyKeyOf(sending) };
   const found =
     typeof to === 'string' ? await deliver({ ...envelope, action: 'find' }) : success(to);
+  // The sender may know the run only by the ID that its caller gave it.
+  if (!found.ok && found.error.code === 'RUN_NOT_FOUND' && typeof to === 'string')
+    return failure('RUN_NOT_FOUND', { runId: to });
   const allowed = found.ok ? await authorize(request, found.value, sending) : found;
   if (!allowed.ok) return allowed;
   if (request.action === 'cancel') return deliver({ ...envelope, action: 'cancel' });

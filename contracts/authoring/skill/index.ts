@@ -597,7 +597,7 @@ export interface ActorStorage {
   readonly range: <T = unknown>(range?: StorageRange) => Promise<[key: string, value: T][]>;
 }
 
-/** A run ID, or the latest run that a workflow has for a business key. */
+/** A run ID, the `id` with which a run was started, or the latest run that a workflow has for a business key. */
 export type RunAddress =
   string | { readonly workflow: string | { readonly name: string }; readonly key: string };
 
