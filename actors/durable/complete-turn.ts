@@ -63,7 +63,7 @@ async function authorize(
 ): Promise<Result<unknown>> {
   const found = deps.find(turn.skill, turn);
   if (!found.ok) return found;
-  const refused = checkMessages(found.value.manifest, output);
+  const refused = checkMessages(found.value.manifest, output, found.value.deployment);
   if (refused) return refused;
   let calls: TurnCalls | undefined;
   for (const { kind, key, type, payload = null } of output.messages ?? []) {

@@ -106,11 +106,12 @@ const INTERNAL_KINDS: ReadonlySet<string> = new Set([
 export function checkMessages(
   manifest: SkillManifest,
   { messages = [] }: TurnOutput,
+  deployment?: DeploymentVersion,
 ): Failure | undefined {
   const internal = messages.find(({ kind }) => INTERNAL_KINDS.has(kind));
   if (internal) return failure('SKILL_NOT_FOUND', { skill: internal.kind, isActor: true });
   return messages
     .filter(({ kind }) => kind === manifest.name)
-    .map(({ key, type }) => checkMethod(manifest, key, type))
+    .map(({ key, type }) => checkMethod(manifest, key, type, deployment))
     .find((refused) => refused !== undefined);
 }

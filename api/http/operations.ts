@@ -54,7 +54,7 @@ import { REMOTE_CONTROL } from './remote-control.ts';
 import { mayHaveActed, runContinues, withRepeatAdvice, withStartAdvice } from './repeat-advice.ts';
 import { CODE_OPERATIONS } from './run-code.ts';
 import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
-import { retryWithinQuotas, withinQuotas } from './run-quotas.ts';
+import { forkWithinQuotas, retryWithinQuotas } from './run-quotas.ts';
 import { RUN_RESULT_OPERATIONS } from './run-results.ts';
 import { RUN_SEARCH_OPERATIONS } from './run-search.ts';
 import { RUN_STREAM_OPERATIONS } from './run-streams.ts';
@@ -358,9 +358,7 @@ const OPERATIONS: readonly Operation[] = [
       const forkId = forkIdForKey(runId, key);
       const order = { by: nameOf(caller), ...body, idempotencyKey: key };
       const post = () => actOnRun(node, 'fork', runId, order);
-      // A repeat starts nothing, so the tenant's quotas do not apply.
-      const isRepeat = idempotencyKey !== undefined && (await tenantRun(request, forkId)).ok;
-      const forked = await (isRepeat ? post() : withinQuotas(request, found.value, post));
+      const forked = await forkWithinQuotas(request, found.value, post);
       return forked.ok
         ? newRunView(request, forked.value.runId)
         : withStartAdvice(request, forked.error, forkId);

@@ -60,7 +60,7 @@ const ACCESS: Readonly<Record<string, Access>> = {
   [`POST ${RUN_STREAM_PATH}`]: admin(),
   'POST /v1/runs/:id/query': admin(),
   ...Object.fromEntries(
-    ['cancel', 'pause', 'resume', 'retry', 'signal', 'update', 'upgrade'].map((action) => [
+    ['cancel', 'fork', 'pause', 'resume', 'retry', 'signal', 'update', 'upgrade'].map((action) => [
       `POST /v1/runs/:id/${action}`,
       admin(`${action}Run`),
     ]),
@@ -176,6 +176,7 @@ export function admit(
       body: { ...body, by: nameOf(caller), caller: jobCallerOf(caller) },
     });
   }
+  if (route === 'POST /v1/runs/:id/fork' && body?.target !== undefined) return localOnly('--plan');
   const skill = { 'GET /v1/skills/:name': name, 'POST /v1/actors': String(body?.skill) }[route];
   if (skill !== undefined && refuseFile(skill)) return localOnly(skill);
   // A vote names its approver, and is signed. Any other `by` is only the client's claim.

@@ -195,6 +195,7 @@ function addReplays(program: CliCommand): void {
     );
   program
     .add('fork', 'Start a new run from a step of an earlier one')
+    .remote({ prefersData: true })
     .helpGroup(HELP_GROUPS.runs)
     .example('skein fork RUN_ID --from charge')
     .runArgument('<run>', "run ID, caller's ID or correlation ID")

@@ -52,6 +52,7 @@ import {
   shortTime,
   wrap,
 } from '../shared/output.ts';
+import { remoteOf } from '../shared/remote.ts';
 import { clientOf, findRunning } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 import { BAD, nameOfCall, Tally } from './replay-tally.ts';
@@ -211,7 +212,7 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
   const isCode = original.ok && original.value.workflow && steps.length > 1;
   const rest = isCode ? `continues from ${steps[0]}` : `executes ${listed(steps)}`;
   printNote(wrap(`${runId} ${taken}${rest}`, 2));
-  if (await findRunning(data, clientOf(data))) return followCommand(runId, options);
+  if (remoteOf() || (await findRunning(data, clientOf(data)))) return followCommand(runId, options);
   if (json) printJson(forked.value);
   else printHint(`${runId} will start when a node is running: skein up`);
   return 0;

@@ -38,7 +38,7 @@ const REPORT_GROUPS: ReadonlySet<string> = new Set([
 
 /** Commands of other groups that an operator would expect to act on the cluster at `SKEIN_URL`. */
 const NEED_A_NODE =
-  /^(redeploy|members|restore|accept-loss|dispute|fork|skills remove|(actors|skills|workflows) add)( |$)/;
+  /^(redeploy|members|restore|accept-loss|dispute|skills remove|(actors|skills|workflows) add)( |$)/;
 
 const HELP_FLAG = /^(-h|--help)$/;
 

@@ -1,8 +1,8 @@
 /** The operations on one run that a tenant's key may send. They follow the rules of the public API. */
 import type { Result } from '../../../contracts/index.ts';
 import type { RunReport } from '../../../runs/index.ts';
-import { retryWithinQuotas } from '../run-quotas.ts';
-import { latestRun, nameOf } from '../tenant-runs.ts';
+import { forkWithinQuotas, retryWithinQuotas } from '../run-quotas.ts';
+import { latestRun, nameOf, tenantRun } from '../tenant-runs.ts';
 import {
   changing,
   needsAdmin,
@@ -19,12 +19,14 @@ const FIELDS: Readonly<Record<string, readonly string[]>> = {
   resume: [],
   upgrade: ['by'],
   retry: ['by', 'newCode', 'skills', 'idempotencyKey'],
+  fork: ['by', 'from', 'input', 'newCode', 'mayRepeat', 'idempotencyKey'],
   signal: ['by', 'name', 'value', 'idempotencyKey', 'callerTrace'],
   update: ['by', 'name', 'value', 'idempotencyKey', 'callerTrace', 'timeoutMs'],
 };
 
 async function permittedRun(request: TenantRequest, action: string): Promise<Result<RunReport>> {
-  const found = await latestRun(request, request.name);
+  // A fork copies the run that is named, even if that has continued as new.
+  const found = await (action === 'fork' ? tenantRun : latestRun)(request, request.name);
   const permitted = found.ok ? await request.permit(found.value.run.runId, `${action}Run`) : found;
   return permitted.ok ? found : permitted;
 }
@@ -38,9 +40,9 @@ const runAction = (action: string, fields: readonly string[]): TenantCommand =>
     const order = fields.includes('by') ? { ...body, by: nameOf(caller) } : body;
     const post = (more = {}) =>
       node.post(`/v1/runs/${run.value.run.runId}/${action}`, { ...order, ...more });
-    if (action !== 'retry') return post();
-    const idempotencyKey = body.idempotencyKey?.toString();
-    return retryWithinQuotas({ ...request, idempotencyKey }, run.value, post);
+    const keyed = { ...request, idempotencyKey: body.idempotencyKey?.toString() };
+    if (action === 'fork') return forkWithinQuotas(keyed, run.value, post);
+    return action === 'retry' ? retryWithinQuotas(keyed, run.value, post) : post();
   });
 
 export const RUN_COMMANDS: TenantCommands = {

@@ -50,6 +50,7 @@ const ACTIONS = Object.entries({
   resume: {},
   upgrade: BY,
   retry: BY,
+  fork: BY,
   signal: { ...BY, name: 'go' },
   update: { ...BY, name: 'go' },
   query: { name: 'state' },
@@ -154,6 +155,8 @@ it('other routes, queries and fields are refused, and a reader changes nothing',
     control.post(`/v1/runs/${run.id}/retry`, { ...BY, output: 1 }),
     control.post(`/v1/runs/${run.id}/retry`, { ...BY, budget: { attempts: 100 } }),
     reader.post(`/v1/runs/${run.id}/retry`, BY),
+    control.post(`/v1/runs/${run.id}/fork`, { ...BY, target: HELLO.target }),
+    reader.post(`/v1/runs/${run.id}/fork`, BY),
     reader.post('/v1/tenants/acme/deployments/remove', { ...BY, name: 'sync' }),
   ];
   expect(await Promise.all(answers.map(codeOf))).toEqual(answers.map(() => 'ROLE_MISSING'));
@@ -232,11 +235,12 @@ it('the key decides what uploaded code may call, and cannot pin the code of a st
   });
 });
 
-it("the tenant's quotas and its suspension apply to a retry and a start", async () => {
+it("the tenant's quotas and its suspension apply to a retry, a fork and a start", async () => {
   const { tenant, control, run } = globex;
   const retry = () => control.post(`/v1/runs/${run.id}/retry`, { ...BY, newCode: true });
   await tenant.configure({ skills: ['sync'] });
   expect(await codeOf(retry())).toBe('CAPABILITY_DENIED');
+  expect(await codeOf(control.post(`/v1/runs/${run.id}/fork`, BY))).toBe('CAPABILITY_DENIED');
   const start = async () => {
     const answer = await control.run(HELLO, () => undefined);
     return (answer.ok ? answer.value.outcome : answer).error?.code;
