@@ -1,7 +1,6 @@
 /** Derives the idempotency key with which an actor's turn calls another actor. */
 import { hash } from 'node:crypto';
 import { generatedKey } from '../../cluster/index.ts';
-import { canonicalJson } from '../../contracts/index.ts';
 import type { ActorCall } from '../../sandbox/index.ts';
 
 /**
@@ -13,4 +12,4 @@ export const keyOfTurnCall = (
   callId: string,
   attemptId = '',
 ): string =>
-  generatedKey(hash('sha256', canonicalJson([callId, attemptId, kind, key, message, body])));
+  generatedKey(hash('sha256', JSON.stringify([callId, attemptId, kind, key, message, body])));
