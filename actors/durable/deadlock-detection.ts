@@ -24,6 +24,7 @@ import {
 } from '../../kernel/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import type { DurableActorMessage } from './envelope.ts';
+import { namesOfStored, SHARED_TYPE } from './stored-address.ts';
 
 export interface ActorWaitsParts {
   readonly system: ActorSystem;
@@ -166,6 +167,10 @@ function nameOf(address: string): string {
   const parsed = parseVirtualAddress(address);
   if (!parsed.ok) return address;
   const { kind, key } = parsed.value;
+  if (kind === SHARED_TYPE) {
+    const names = namesOfStored(kind, key);
+    return `${names.skill} ${names.tenant}/${names.key}`;
+  }
   const own = `${DEFAULT_TENANT}/`;
   return `${kind} ${key.startsWith(own) ? key.slice(own.length) : key}`;
 }

@@ -16,6 +16,7 @@ import {
   type VirtualContext,
 } from '../../cluster/index.ts';
 import {
+  awaitsCode,
   type Failure,
   failure,
   type Json,
@@ -160,7 +161,7 @@ export function durableActorType(
     if (ended.ok || isFinal(ended)) ctx.meter?.(tenant, { actorCalls: 1 });
     const fail = (failed: Failure): Failure => {
       ctx.describe?.({ error: failed.error });
-      if (isFinal(failed) && !mayBeProcessed(failed.error)) attempts.fail(task, ctx.random);
+      if (endsAttempt(failed)) attempts.fail(task, ctx.random);
       return failed;
     };
     if (!ended.ok) return fail(ended);
@@ -261,6 +262,13 @@ function storeState(output: EndedTurn, state: StoredActorState): void {
 }
 
 const isFinal = ({ error }: Failure): boolean => !error.retryable && !REFUSALS.has(error.code);
+
+/** After any other failure, such as the pause of an actor that the turn has called, its caller repeats it unasked. */
+const endsAttempt = (failed: Failure): boolean =>
+  isFinal(failed) &&
+  !mayBeProcessed(failed.error) &&
+  !awaitsCode(failed.error) &&
+  failed.error.code !== 'ACTOR_PAUSED';
 
 /** Names the actor and the method in the turn's report as its code knows them, and returns the actor's names. */
 function describeTurn(

@@ -65,6 +65,8 @@ export function replyToRepeat(
   if (!first) return undefined;
   const [firstContent, reply] = first as unknown as Outcome;
   if (firstContent !== content) return keyReused(key);
+  // A turn that waits for a paused actor repeats its earlier calls for longer than such a receipt lasts.
+  if (GENERATED_KEY.test(key)) ctx.receipts?.add({ id, value: first as Json, isTransient: true });
   return reply === undefined ? failure('REPLY_NOT_STORED', { key }) : success(reply);
 }
 

@@ -87,7 +87,9 @@ it('hosts more actor kinds than a node has types, each for its tenant alone', as
   const tenant = platform.app.tenant('t0');
   expect(await tenant.actor('cart', 'a/b').call.add()).toEqual(['cart', 'a/b', 2]);
   await failsWith(tenant.actor('t1k0', 'a').call.add(), 'SKILL_NOT_FOUND');
-  await expect(tenant.actor('cart', 'a/b').call.loop()).rejects.toThrow('DEADLOCK');
+  await expect(tenant.actor('cart', 'a/b').call.loop()).rejects.toThrow(
+    /DEADLOCK.*: cart [\w.-]+\/a\/b waits for cart /,
+  );
   await tenant.actor('cart', 'a/b').call.pass('t0k3');
   const events = tenant.actor('t0k3', 'a/b').events({ after: 0 });
   expect((await events.next()).value).toMatchObject({ type: 'added', payload: 'a/b' });

@@ -61,7 +61,7 @@ it('remembers every key for a day and the last 256 for longer, outside the state
   expect([await ask('k44'), await ask('k46'), await ask('k45')]).toEqual([301, 46, 302]);
 });
 
-it('remembers a generated key for 15 minutes, and not among the 256', async () => {
+it('remembers a generated key for 15 minutes after its last use, and not among the 256', async () => {
   const { ask, askAll, skip } = await counters();
   const generated = times(300, (at) => `skein-auto-${String(at).padStart(32, '0')}`);
   await ask('own');
@@ -71,6 +71,10 @@ it('remembers a generated key for 15 minutes, and not among the 256', async () =
   expect(await ask(generated[0])).toBe(2);
   await skip(60_000);
   expect([await ask(generated[299]), await ask('own')]).toEqual([302, 1]);
+  await skip(11 * 60_000);
+  expect(await ask(generated[0])).toBe(2);
+  await skip(15 * 60_000);
+  expect(await ask(generated[0])).toBe(303);
 });
 
 it('gives the failure of a slow turn to the repeat of a caller that has timed out, and then runs it again', async () => {
