@@ -9,6 +9,8 @@ const RUN_STATE_PHRASES: Readonly<Record<string, string>> = {
   'a plan': 'executes a plan, not workflow code',
   'past its failure':
     'made further calls after the one that failed, or a child that it needs did; fork it instead',
+  'without its child':
+    'needs the result of a child that has been erased or has expired; fork it, or retry it with new code that catches that error',
   'taken back': 'was rolled back',
 };
 

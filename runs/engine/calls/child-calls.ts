@@ -3,6 +3,7 @@
  * checks from time to time, because that notice is not durable.
  */
 import {
+  type Failure,
   type Json,
   NO_USAGE,
   type Result,
@@ -20,6 +21,15 @@ import type { LiveCall } from './live-step.ts';
 /** The interval between checks is a quarter of the run's age, within these bounds. */
 const CHECK_MS_MIN = 30_000;
 const CHECK_MS_MAX = 3_600_000;
+
+/** The child may have succeeded, so its parent must not take this for a failure of its work. */
+const lostChild = (child: RunId, { error }: Failure): Failure => ({
+  ok: false,
+  error: {
+    ...error,
+    message: `the child ${child} has been erased or has expired, so its outcome is unknown`,
+  },
+});
 
 export class ChildCalls {
   readonly starts: ChildStarts;
@@ -82,7 +92,7 @@ export class ChildCalls {
       if (!call || (found.ok && !found.value)) return;
       if (!found.ok && found.error.code !== 'RUN_NOT_FOUND') return run.interrupt(found.error);
       this.#awaited.delete(child);
-      this.#complete(call, found.ok ? (found.value as StructuredOutcome) : found);
+      this.#complete(call, found.ok ? (found.value as StructuredOutcome) : lostChild(child, found));
       if (this.#awaited.size === 0) this.starts.retry();
     });
   }

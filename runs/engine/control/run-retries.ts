@@ -199,9 +199,12 @@ export class RunRetries {
     );
     const retry = async (wait: (typeof awaited)[number]): Promise<Failure | undefined> => {
       const child = await this.#parts.runs.related.latest(wait.run);
-      // A child that was held back does not exist yet.
+      if (!child.ok && child.error.code !== 'RUN_NOT_FOUND') return child;
+      // A child that was held back does not exist yet, and new code may handle the loss of one.
       if (!child.ok)
-        return child.error.code === 'RUN_NOT_FOUND' && wait !== fatal ? undefined : child;
+        return wait !== fatal || skills
+          ? undefined
+          : conflict(record.started.runId, 'without its child');
       const { runId, state, code } = child.value;
       // The operator has checked only the effect that was reported.
       if (state !== 'failed' || (code === 'EFFECT_UNKNOWN' && wait !== fatal)) return undefined;
