@@ -164,7 +164,7 @@ export function durableActorType(
       if (endsAttempt(failed)) attempts.fail(task, ctx.random);
       return failed;
     };
-    if (!ended.ok) return fail(ended);
+    if (!ended.ok) return fail(explainPause(ended, actorName(skill, key)));
     const stopped =
       failureOfUnfit(key, ended.value.code.manifest, ended.value, cause) ??
       failureOfStopped(skill, ended.value, cause);
@@ -269,6 +269,13 @@ const endsAttempt = (failed: Failure): boolean =>
   !mayBeProcessed(failed.error) &&
   !awaitsCode(failed.error) &&
   failed.error.code !== 'ACTOR_PAUSED';
+
+/** The pause is that of another actor, and its message would say that nothing has happened. */
+function explainPause(failed: Failure, actor: string): Failure {
+  if (failed.error.code !== 'ACTOR_PAUSED') return failed;
+  const message = `a call that ${actor} made has failed: ${failed.error.message}. Its earlier calls have taken effect, and only a repeat with the same idempotency key skips them`;
+  return { ok: false, error: { ...failed.error, message } };
+}
 
 /** Names the actor and the method in the turn's report as its code knows them, and returns the actor's names. */
 function describeTurn(

@@ -163,14 +163,15 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
         if (attempt.signal.aborted && mayReport) connection.leaveIfSilent(url, sentMs);
         if (attempt.signal.aborted || NEEDS_MORE_TIME.has(error?.code)) attemptMs *= 2;
         mayBeProcessed ||= error
-          ? error.status === GATEWAY_TIMEOUT || error.code === 'HTTP_STATUS'
+          ? (error.status === GATEWAY_TIMEOUT && error.code !== 'DEADLOCK') ||
+            error.code === 'HTTP_STATUS'
           : !wasNotSent(thrown);
         failure = error ?? connectionError(url, thrown, attempt.signal);
         lastError =
           earlier ?? (isCutOff ? new Error('no response arrived before the deadline') : failure);
         correlationId = error?.correlationId ?? correlationId;
       }
-    if (!(await deadline.awaitRetry(failure, failures))) break;
+    if (!(await deadline.awaitRetry(failure, failures, performance.now() - sentMs))) break;
   }
   // The last error may say that the call was not processed, which is true only of its own attempt.
   if (!mayBeProcessed && lastError instanceof SkeinHttpError) throw lastError;

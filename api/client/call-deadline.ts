@@ -35,10 +35,12 @@ export class CallDeadline {
   }
 
   /** Waits for the backoff and the retry budget. Resolves to false if no time is left for a retry. */
-  async awaitRetry(failure: Error, failures: number): Promise<boolean> {
+  async awaitRetry(failure: Error, failures: number, attemptMs: number): Promise<boolean> {
     const { queue, replyMs } = this.#parts;
     const error = failure instanceof SkeinHttpError ? failure : undefined;
-    const marginMs = NOT_PROCESSED.has(error?.code) ? replyMs : 0;
+    // A deadlock is certain too, but a node needs some time to find it again.
+    const deadlockMs = error?.code === 'DEADLOCK' ? 2 * attemptMs : 0;
+    const marginMs = NOT_PROCESSED.has(error?.code) ? replyMs : deadlockMs;
     this.#postpone(error);
     for (;;) {
       const delayMs = backoffMs(failures) + Math.min(error?.retryAfterMs ?? 0, this.leftMs / 2);

@@ -317,7 +317,8 @@ const PUBLIC_DETAILS: Partial<Record<SkeinError['code'], string>> = {
   ASK_TIMEOUT: 'No reply arrived in time, so the request may or may not have been processed.',
 };
 
-const UNAVAILABLE_GUARD = /the guard \S+ is unavailable/;
+/** These parts of a message name the caller's own guard or actor, unlike the rest, which may name nodes. */
+const OF_CALLER = /the guard \S+ is unavailable|an actor's call of .* its own timeout of \d+ ms/;
 
 /**
  * Returns the text of an error that a client may see: the message if it concerns the request or a
@@ -330,8 +331,7 @@ export function detailOf(error: Pick<SkeinError, 'code' | 'message'>): string {
   const isOfCaller =
     httpStatus < 500 || code === 'DEADLOCK' || category === 'capability' || category === 'sandbox';
   if (isOfCaller) return message;
-  // The guard is the caller's own, unlike the nodes that the rest of the message may name.
-  return UNAVAILABLE_GUARD.exec(message)?.[0] ?? PUBLIC_DETAILS[code] ?? advice;
+  return OF_CALLER.exec(message)?.[0] ?? PUBLIC_DETAILS[code] ?? advice;
 }
 
 /** The advice for a lost thread does not fit a call that is still being retried. */

@@ -57,7 +57,7 @@ export const ACTOR_ERRORS = {
   ),
   DEADLOCK: outcomeUnknown<{ actors: string }>(
     (d) => `deadlock: these actors are waiting for each other’s replies: ${d.actors}`,
-    'Make one of them use tell instead of ask, or always ask in the same order. `skein logs --level warn` shows when the deadlock began.',
+    'Make one of them send a one-way message (`ctx.send`, or `tell`), or always call in the same order. `skein logs --level warn` shows when the deadlock began.',
   ),
   THREAD_LOST: outcomeUnknown<{ thread: string; reason: string }>(
     (d) => `thread ${d.thread} ended (${d.reason}); the message may or may not have been processed`,

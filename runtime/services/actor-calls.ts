@@ -30,6 +30,17 @@ const isReplyLost = (answer: Result<Json>): boolean =>
   mayBeProcessed(answer.error) &&
   !isUnsafeToRepeat(answer.error);
 
+/** The timeout may reach the turn's own caller, who would take it for that of its call. `api/http/run-views.ts` matches the text. */
+function namingCallee(
+  answer: Result<Json>,
+  { kind, key, message: method, timeoutMs }: ActorCall,
+): Result<Json> {
+  if (answer.ok || answer.error.code !== 'ASK_TIMEOUT' || isUnsafeToRepeat(answer.error))
+    return answer;
+  const message = `an actor's call of ${method} on ${kind}/${key} got no reply within its own timeout of ${timeoutMs} ms`;
+  return { ok: false, error: { ...answer.error, message } };
+}
+
 /** `actors` returns undefined until the node is ready. */
 export function actorCalls(
   actors: () => NodeActors | undefined,
@@ -47,7 +58,7 @@ export function actorCalls(
   const askInTurn = async (call: ActorCall, from: string): Promise<Result<Json>> => {
     const endMs = clock.monotonicMs() + call.timeoutMs;
     const first = await deliver(call, from);
-    if (call.turnKey === undefined || !isReplyLost(first)) return first;
+    if (call.turnKey === undefined || !isReplyLost(first)) return namingCallee(first, call);
     for (;;) {
       await sleep(timers, REPEAT_MS);
       const timeoutMs = Math.floor(endMs - clock.monotonicMs());

@@ -1,6 +1,7 @@
 /** An actor's turn calls another actor, while nodes crash and replies are lost. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { detailOf } from '../../api/http/run-views.ts';
 import { builtApplication } from '../support/scenarios.ts';
 
 const { play } = await builtApplication('nested');
@@ -56,6 +57,20 @@ it.for([
 
 it('equal calls of one turn are both processed', async () => {
   expect(await resultsOf((app) => app.actor('lot', 'a').call.twice('x'))).toEqual([[1, 2]]);
+});
+
+it('the timeout of a call names that call, also to a client over HTTP', async () => {
+  const [{ message }] = await resultsOf(async (app) => {
+    await app.actor('wallet', 'a').call.hold('x');
+    return app
+      .actor('lot', 'a')
+      .call.hurry()
+      .catch((error) => error);
+  });
+  const named =
+    "an actor's call of dawdle on wallet/a got no reply within its own timeout of 1000 ms";
+  expect(message).toContain(named);
+  expect(detailOf({ code: 'ASK_TIMEOUT', message })).toBe(named);
 });
 
 it('a turn that has thrown gets new replies when it is retried', async () => {

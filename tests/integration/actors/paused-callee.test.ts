@@ -1,4 +1,5 @@
-import { expect, it, onTestFinished } from 'vitest';
+/** What the caller of a turn gets if an actor that the turn calls is paused. */
+import { afterAll, expect, it } from 'vitest';
 import { startPlatform } from '../../support/tenants.ts';
 
 const files = {
@@ -6,7 +7,9 @@ const files = {
 export const seat = defineDurableActor({
   kind: 'seat',
   state: () => ({ taken: 0 }),
-  methods: { take: (state) => ++state.taken },
+  methods: {
+    take: (state) => ++state.taken,
+  },
 });
 export const pupil = defineDurableActor({
   kind: 'pupil',
@@ -21,16 +24,17 @@ export const pupil = defineDurableActor({
 });`,
 };
 
+const platform = await startPlatform();
+afterAll(() => platform.close());
+const { app } = platform;
+await app.deploy({ files });
+
 it('a turn that is repeated while an actor is paused does not repeat its earlier calls', async () => {
-  const platform = await startPlatform();
-  onTestFinished(() => platform.close());
-  const { app } = platform;
-  await app.deploy({ files });
   await app.actor('seat', 'second').call.take();
   await app.actorRepairs.pause('seat', 'second');
   // A waiting workflow repeats its call in the same way.
   const enrol = () => app.actor('pupil', 'ada').call.enrol(null, { idempotencyKey: 'once' });
-  await expect(enrol()).rejects.toMatchObject({ code: 'ACTOR_PAUSED' });
+  await expect(enrol()).rejects.toThrow(/a call that pupil\/ada made has failed: .*seat\/second/);
   await expect(enrol()).rejects.toMatchObject({ code: 'ACTOR_PAUSED' });
   await app.actorRepairs.resume('seat', 'second');
   expect(await enrol()).toEqual([1, 2]);

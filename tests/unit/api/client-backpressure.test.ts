@@ -240,6 +240,12 @@ it.each([
   expect(error.correlationId).toBe(correlationId);
 });
 
+it('a call that deadlocks in every attempt fails with that error, and not in doubt', async () => {
+  const { node, call } = nodeWith(() => sleep(1_200).then(() => problem('DEADLOCK', 504)));
+  expect((await outcomes([call('cycle')])).counts).toEqual({ DEADLOCK: 1 });
+  expect(node.requests).toBeGreaterThan(2);
+});
+
 it('a reply just before the deadline still arrives', async () => {
   const readyMs = Date.now() + 9_900;
   const { call } = nodeWith((body) =>
