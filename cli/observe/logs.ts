@@ -18,7 +18,7 @@ import { askJournals } from '../shared/ask-node.ts';
 import { resolveCallerId } from '../shared/caller-ids.ts';
 import { deadMembers, warnOfDeadMembers } from '../shared/missing-nodes.ts';
 import { type GlobalOptions, printLine, printNote, reportError } from '../shared/output.ts';
-import { membersOf } from '../shared/running.ts';
+import { clientOf, membersOf } from '../shared/running.ts';
 import { followLogs } from './follow-logs.ts';
 import { namesForLogs, printLogLines } from './log-text.ts';
 import { pastedId } from './pasted-id.ts';
@@ -84,6 +84,14 @@ async function idOf(wanted: string, data: string): Promise<Result<string>> {
   const [exact] = isNodeId(wanted) ? [wanted] : ([...names].find(([, is]) => is === wanted) ?? []);
   const id = exact ?? findMember(wanted, await membersOf(data))?.node;
   if (id === undefined) {
+    const listed = await clientOf(data).get('/v1/cluster/names');
+    if (!listed.ok && listed.error.code === 'ROLE_MISSING')
+      return failure('ARGUMENT_INVALID', {
+        argument: '--node',
+        found: wanted,
+        expected:
+          "the ID of a node, which `skein logs --json` shows, because only an operator's key can look up a name",
+      });
     const expected = names.size > 0 ? [...names.values()].join(', ') : 'the ID of a node';
     return failure('ARGUMENT_INVALID', { argument: '--node', found: wanted, expected });
   }

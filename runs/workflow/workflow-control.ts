@@ -4,6 +4,7 @@ import {
   checkedJson,
   type Failure,
   failure,
+  formatDeployment,
   type Journal,
   type Json,
   type NodeId,
@@ -45,11 +46,13 @@ export interface WorkflowControlParts extends DeployedCodeParts {
 type StoredSkills = Readonly<Record<string, StoredValue>>;
 
 function changeOf(before: RunDefinition, after: RunDefinition): Upgraded {
-  const { name, version } = codeOf(after).manifest;
+  const { manifest, deployment } = codeOf(after);
   const isChanged = [...after.skills].some(
     ([wanted, { contentHash }]) => contentHash !== before.skills.get(wanted)?.contentHash,
   );
-  return { code: `${name}@${version}`, isChanged };
+  // The manifest of a deployed workflow has the same version in every deploy.
+  const code = deployment ? formatDeployment(deployment) : `${manifest.name}@${manifest.version}`;
+  return { code, isChanged };
 }
 
 /** If a run waits for a tool, returns it without its last steps that have not begun. They bind no code. */

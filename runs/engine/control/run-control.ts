@@ -171,7 +171,7 @@ export interface SentUpdate {
 
 /** The result of `RunControl.upgrade`. */
 export interface Upgraded {
-  /** The package with the run's code from now on, as `name@version`. */
+  /** The deployment or package with the run's code from now on, as `name@version`. */
   readonly code: string;
   /** False if the run already had the current version of its code and of its skills. */
   readonly isChanged: boolean;

@@ -99,7 +99,10 @@ test('the option gives another version of the same files, and a run keeps the be
   const before = await startWaiting();
   const sharing = await app.deploy(code, { reuseContext: true });
   expect(sharing.version).not.toBe(plain.version);
-  expect(await upgrade(before)).toMatchObject({ isChanged: true });
+  expect(await upgrade(before)).toMatchObject({
+    isChanged: true,
+    code: `files@${sharing.version}`,
+  });
   const [kept, moved] = [await startWaiting(), await startWaiting()];
   await app.deployments.rollBack('files', plain.version);
   expect(await upgrade(moved)).toMatchObject({ isChanged: true });

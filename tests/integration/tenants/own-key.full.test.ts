@@ -60,6 +60,12 @@ it('a run that fails after its POST is diagnosed, replayed locally and retried w
     (await skein('logs', '--run', 'order-1')).stdout.includes('posted'),
   );
   await output('logs');
+  const { node } = JSON.parse((await skein('logs', '--json')).stdout.split('\n')[0]);
+  expect(await output('logs', '--node', node)).toContain('posted');
+  const byName = await skein('logs', '--node', 'first');
+  expect(byName.stderr.replaceAll(/\s+/g, ' ')).toContain(
+    "only an operator's key can look up a name",
+  );
 
   const exported = join(root, 'run.json');
   await output('export', 'order-1', exported);
