@@ -16,17 +16,16 @@ import {
   type VirtualContext,
 } from '../../cluster/index.ts';
 import {
-  awaitsCode,
   type Failure,
   failure,
   type Json,
   LIMITS,
-  mayBeProcessed,
   type Result,
   SkeinException,
   success,
   type TurnCause,
 } from '../../contracts/index.ts';
+import { isFinal, takeVerdict } from '../effects/turn-call-keys.ts';
 import { applyOutput, type IsPlainKind, sendToConnections } from './apply-output.ts';
 import { accept, createsActor, refuseEnded, resume } from './connection-turns.ts';
 import { causeOf, type DurableActorMessage } from './envelope.ts';
@@ -34,7 +33,7 @@ import { isTooLarge } from './inspect-code.ts';
 import { isReadOnly } from './read-only-turn.ts';
 import { runRequestsIn, sendRunRequests } from './run-messages.ts';
 import { type IsSharedKind, namesOfStored } from './stored-address.ts';
-import { TurnAttempts } from './turn-attempts.ts';
+import { attemptIdOf, noteFailedAttempt } from './turn-attempts.ts';
 import { codeIdOf } from './turn-input.ts';
 import { actorName, failureOfStopped, failureOfUnfit } from './turn-output.ts';
 import type {
@@ -58,13 +57,6 @@ export type DurableActorType = VirtualActorDefinition<StoredActorState, DurableA
 
 const CLIENT: Caller = { kind: 'client' };
 const RANDOM_BYTES = 16;
-/** The pool cancels a turn whose caller has left while it waited for a sandbox. */
-const REFUSALS: ReadonlySet<string> = new Set([
-  'TENANT_SUSPENDED',
-  'HALTED',
-  'SKILL_NOT_FOUND',
-  'RUN_CANCELLED',
-]);
 /** The only reminder of an actor that an earlier release has erased. */
 const EXPIRY = 'receipts-expire';
 
@@ -118,7 +110,6 @@ export function durableActorType(
   isSharedKind?: IsSharedKind,
 ): DurableActorType {
   const unheard = new UnheardFailures();
-  const attempts = new TurnAttempts();
   const turn = async (
     state: StoredActorState,
     cause: TurnCause,
@@ -143,7 +134,7 @@ export function durableActorType(
         address,
         cause,
         task,
-        attemptId: attempts.idOf(task),
+        attemptId: () => attemptIdOf(task, ctx),
         trace,
         callerTrace,
         context,
@@ -158,10 +149,11 @@ export function durableActorType(
       ctx,
     );
     // A turn that was refused or cut off is sent again, and counts then.
-    if (ended.ok || isFinal(ended)) ctx.meter?.(tenant, { actorCalls: 1 });
-    const fail = (failed: Failure): Failure => {
+    if (ended.ok || isFinal(ended.error)) ctx.meter?.(tenant, { actorCalls: 1 });
+    const fail = (judged: Failure): Failure => {
+      const [failed, needsNewKeys] = takeVerdict(judged);
       ctx.describe?.({ error: failed.error });
-      if (endsAttempt(failed)) attempts.fail(task, ctx.random);
+      noteFailedAttempt(task, needsNewKeys, ctx);
       return failed;
     };
     if (!ended.ok) return fail(explainPause(ended, actorName(skill, key)));
@@ -227,7 +219,7 @@ export function durableActorType(
           return repeated;
         }
         const ended = await turn(state, cause, task, ctx, message, keyed);
-        if (!ended.ok && isFinal(ended)) unheard.add(task, ended, ctx);
+        if (!ended.ok && isFinal(ended.error)) unheard.add(task, ended, ctx);
         return ended;
       },
     },
@@ -260,15 +252,6 @@ function storeState(output: EndedTurn, state: StoredActorState): void {
   if (summary) state.$summary = summary;
   else if (state.$summary) delete state.$summary;
 }
-
-const isFinal = ({ error }: Failure): boolean => !error.retryable && !REFUSALS.has(error.code);
-
-/** After any other failure, such as the pause of an actor that the turn has called, its caller repeats it unasked. */
-const endsAttempt = (failed: Failure): boolean =>
-  isFinal(failed) &&
-  !mayBeProcessed(failed.error) &&
-  !awaitsCode(failed.error) &&
-  failed.error.code !== 'ACTOR_PAUSED';
 
 /** The pause is that of another actor, and its message would say that nothing has happened. */
 function explainPause(failed: Failure, actor: string): Failure {

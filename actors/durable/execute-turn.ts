@@ -99,7 +99,8 @@ async function runAlone(
   deps: TurnDependencies,
   timeoutMs: number = askMsOf(skill),
 ): Promise<Result<Executed>> {
-  const { tenant, task, cause, storage, trace, callerTrace, startByMs, attemptId } = turn;
+  const { tenant, task, cause, storage, trace, callerTrace, startByMs } = turn;
+  const attemptId = skill.manifest.capabilities?.actor && turn.attemptId?.();
   const contract = contractOf(skill.manifest, deps.terms(tenant, skill));
   if (!contract.ok) return contract;
   if (hasSideEffects(skill.manifest)) await turn.committed?.();
@@ -108,7 +109,7 @@ async function runAlone(
     tenant,
     task,
     startByMs,
-    ...(attemptId && skill.manifest.capabilities?.actor && { attemptId }),
+    ...(attemptId && { attemptId }),
     isBackground: cause.kind === 'reminder',
     ...(callerTrace && { callerTrace }),
     ...contextForSkill(skill, turn.context),

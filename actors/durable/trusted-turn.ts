@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto';
 import {
   type ActorShape,
+  type Failure,
   failure,
   type Json,
   type Log,
@@ -78,7 +79,8 @@ export function trustedTurns(
       );
     } catch (thrown) {
       ctx.describe?.({ thrown });
-      return failureOf(name, thrown);
+      const failed = failureOf(name, thrown);
+      return calls?.keys.judge(failed) ?? failed;
     } finally {
       isOver = true;
       calls?.end();
@@ -200,7 +202,7 @@ const strayLog =
   (thrown: unknown): void =>
     log.error(strayErrorText(thrown), { skill, task });
 
-function failureOf(skill: string, thrown: unknown): Result<never> {
+function failureOf(skill: string, thrown: unknown): Failure {
   if (isInstance(thrown, SkeinException)) return { ok: false, error: thrown.error };
   const status = diagnostics.read(thrown, 'status');
   const isHttp = typeof status === 'number' && status >= 100 && status < 600;

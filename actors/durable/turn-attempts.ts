@@ -1,22 +1,22 @@
 /**
- * Tells a turn that is repeated after an interruption from one that is retried after its own failure. The first must not
- * repeat its calls of other actors. The second needs new replies, or a turn that has thrown because of a reply would fail forever.
+ * Stores which attempt of a turn is the current one. Its ID is part of the idempotency keys of the turn's calls of other actors
+ * (`turn-call-keys.ts`). The first attempt has none. The ID is a receipt, so the actor's next node knows it too.
  */
-import { keepNewest, type Random } from '../../contracts/index.ts';
+import { hash } from 'node:crypto';
+import type { VirtualContext } from '../../cluster/index.ts';
 
-const TASKS_MAX = 10_000;
 const ID_BYTES = 8;
 
-/** A node that takes an actor over knows of no failure. Its first attempt may get the first replies again, and its next gets new ones. */
-export class TurnAttempts {
-  readonly #ids = new Map<string, string>();
+const receiptIdOf = (task: string): string => hash('sha256', `attempt ${task}`).slice(0, 16);
 
-  /** Returns a text that is part of the idempotency keys of the turn's calls. */
-  idOf(task: string): string | undefined {
-    return this.#ids.get(task);
-  }
+export const attemptIdOf = (task: string, ctx: VirtualContext): string | undefined =>
+  ctx.receipts?.get(receiptIdOf(task)) as string | undefined;
 
-  fail(task: string, random: Random): void {
-    keepNewest(this.#ids, task, Buffer.from(random.bytes(ID_BYTES)).toString('hex'), TASKS_MAX);
-  }
+/** Each failure stores the ID again, so that it outlasts the receipts of the turn's calls. */
+export function noteFailedAttempt(task: string, isOver: boolean, ctx: VirtualContext): void {
+  const value = isOver
+    ? Buffer.from(ctx.random.bytes(ID_BYTES)).toString('hex')
+    : attemptIdOf(task, ctx);
+  if (value)
+    ctx.receipts?.add({ id: receiptIdOf(task), value, isTransient: true, isOfFailure: true });
 }

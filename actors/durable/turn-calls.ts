@@ -30,6 +30,7 @@ import {
 } from '../effects/effects-actor.ts';
 import { remoteKeyValue } from '../effects/kv-actor.ts';
 import { withHostLimits } from '../effects/limited-hosts.ts';
+import { TurnCallKeys } from '../effects/turn-call-keys.ts';
 import { contractOf } from '../resource-contract.ts';
 import { httpClientOf, secretsOfCall } from '../skill/execute-call.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
@@ -51,6 +52,7 @@ export interface KindDependencies extends TurnDependencies {
 const CORRELATION_BYTES = 16;
 
 export class TurnCalls {
+  readonly keys: TurnCallKeys;
   readonly #turn: DurableActorTurn;
   readonly #skill: SkillPackage;
   readonly #deps: KindDependencies;
@@ -58,6 +60,7 @@ export class TurnCalls {
   #count = 0;
 
   constructor(turn: DurableActorTurn, skill: SkillPackage, deps: KindDependencies) {
+    this.keys = new TurnCallKeys(skill.manifest.capabilities?.actor && turn.attemptId?.());
     this.#turn = turn;
     this.#skill = skill;
     this.#deps = deps;
@@ -113,7 +116,9 @@ export class TurnCalls {
         },
       },
     );
-    return explainDenial(judgeDoubt(call, served, skill), skill.manifest, withheld);
+    const result = explainDenial(judgeDoubt(call, served, skill), skill.manifest, withheld);
+    if (!result.ok) this.keys.noteFailure(result.error);
+    return result;
   }
 
   /** Aborts the calls in flight, and deletes the turn's workspace. */
@@ -137,13 +142,13 @@ export class TurnCalls {
 
   #effects(secret: HostEffects['secret'], wallMs: number): HostEffects {
     const { system, services } = this.#deps;
-    const { tenant, task, address, context, attemptId } = this.#turn;
+    const { tenant, task, address, context } = this.#turn;
     if (!services?.effects) return {};
     const send = this.#sender();
     const client = sendingAs(httpClientOf(system), { tenant, actorKind: this.#turn.skill });
     const hosts = services.limitedHosts;
     return {
-      ...remoteServices(services.effects, send, { from: address, attemptId, context }),
+      ...remoteServices(services.effects, send, { from: address, keys: this.keys, context }),
       http: hosts
         ? withHostLimits(client, {
             hosts,

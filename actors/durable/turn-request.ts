@@ -71,8 +71,8 @@ export interface DurableActorTurn {
    * The idempotency key for the turn's side effects. It is the same for every retry of the turn.
    */
   readonly task: string;
-  /** See `Invocation.attemptId`. */
-  readonly attemptId?: string | undefined;
+  /** Looks up `Invocation.attemptId`. */
+  readonly attemptId?: () => string | undefined;
   readonly trace: TraceContext | undefined;
   /** The W3C Trace Context of the client that caused this work. */
   readonly callerTrace?: TraceHeaders | undefined;

@@ -54,7 +54,7 @@ import {
 import { OutputSender } from './output-sender.ts';
 import { OpenStorages } from './storage-reads.ts';
 import { TextTaps } from './text-taps.ts';
-import { keyOfTurnCall } from './turn-call-keys.ts';
+import type { TurnCallKeys } from './turn-call-keys.ts';
 
 /** An HTTP request that needs a permit of its host. */
 export interface HostRequest {
@@ -266,13 +266,13 @@ export function remoteServices(
   send: Detached,
   {
     from,
-    attemptId,
+    keys,
     output,
     deployment,
     context,
   }: {
     readonly from?: string | undefined;
-    readonly attemptId?: string | undefined;
+    readonly keys?: TurnCallKeys | undefined;
     readonly output?: OutputSender | undefined;
     readonly deployment?: DeploymentVersion | undefined;
     readonly context?: CallerContext | undefined;
@@ -286,11 +286,14 @@ export function remoteServices(
     ...(deployment && { version: formatDeployment(deployment) }),
     ...(context && { context }),
   };
-  const sentBySender = (call: ActorCall, callId: string | undefined): ActorCall => ({
-    ...call,
-    ...sender,
-    ...(from && callId && { turnKey: keyOfTurnCall(call, callId, attemptId) }),
-  });
+  const askActor = async (request: ActorCall): Promise<Result<Json>> => {
+    const call = { ...request, ...sender, ...(from !== undefined && { from }) };
+    return answered(await send.ask(effects, 'askActor', call, within(call.timeoutMs)));
+  };
+  const tellActor = async (call: ActorCall): Promise<Result<Json>> =>
+    answered(await send.ask(effects, 'tellActor', { ...call, ...sender }, within(ASK_MS)));
+  const keyed = (deliver: typeof askActor) => (call: ActorCall, callId?: string) =>
+    keys && callId ? keys.send(call, callId, deliver) : deliver(call);
   let taps = 0;
   const completeTapped = async (
     request: Completion,
@@ -337,13 +340,6 @@ export function remoteServices(
     memory: {
       serve: async (call) => answered(await send.ask(effects, 'memory', call, within(ASK_MS))),
     },
-    actor: {
-      ask: async (request, callId) => {
-        const call = { ...sentBySender(request, callId), ...(from !== undefined && { from }) };
-        return answered(await send.ask(effects, 'askActor', call, within(call.timeoutMs)));
-      },
-      tell: async (call, callId) =>
-        answered(await send.ask(effects, 'tellActor', sentBySender(call, callId), within(ASK_MS))),
-    },
+    actor: { ask: keyed(askActor), tell: keyed(tellActor) },
   };
 }

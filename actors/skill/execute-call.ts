@@ -37,6 +37,7 @@ import {
   type CallSecrets,
   canResume,
   type HostCallBegun,
+  type HostCallEvent,
   type HostEffects,
   type LogLine,
   principalOf,
@@ -64,6 +65,7 @@ import { remoteKeyValue } from '../effects/kv-actor.ts';
 import { withHostLimits } from '../effects/limited-hosts.ts';
 import { metered } from '../effects/metered-effects.ts';
 import { OutputSender } from '../effects/output-sender.ts';
+import { TurnCallKeys } from '../effects/turn-call-keys.ts';
 import {
   type Execution,
   type ExecutionRequest,
@@ -184,7 +186,9 @@ export async function executeCall(
   const output = request.outputTo && new OutputSender(request.outputTo, send);
   let mayStop = request.stopsAtLimit === true;
   const http = httpOfCall(state, request, system, send, () => mayStop);
-  const services = { http, ...effectsOf(state, request, send, output) };
+  const mayCallActors = request.entry?.kind === 'actor' && skill.manifest.capabilities?.actor;
+  const keys = mayCallActors ? new TurnCallKeys(request.attemptId) : undefined;
+  const services = { http, ...effectsOf(state, request, send, { output, keys }) };
   const { counted, ...meteredServices } = metered(services, request.purse, send);
   const { kv = state.kv } = request;
   const { grants, secrets } = secretsOfCall(system, state, request.grants);
@@ -206,6 +210,12 @@ export async function executeCall(
       onHostCallBegun: (begun: HostCallBegun) => {
         mayStop &&= REPEATABLE_CALLS.has(begun.name);
         spans?.events.onHostCallBegun(begun);
+      },
+    }),
+    ...(keys && {
+      onHostCall: (event: HostCallEvent) => {
+        if (event.error) keys.noteFailure(event.error);
+        spans?.events.onHostCall(event);
       },
     }),
     traceHeaders: (seq) => spans?.headersOf(seq, request.callerTrace) ?? request.callerTrace,
@@ -235,7 +245,8 @@ export async function executeCall(
   }
   spans?.endAll(clock.wallMs());
   const error = output?.drained && (await output.drained);
-  const result = error && ended.result.ok ? ({ ok: false, error } as const) : ended.result;
+  const returned = keys && !ended.result.ok ? keys.judge(ended.result) : ended.result;
+  const result = error && returned.ok ? ({ ok: false, error } as const) : returned;
   const report = { ...ended, result, usage: { ...ended.usage, ...counted } };
   if (state.effects && request.entry?.kind === 'actor') {
     send.tell(state.effects, 'runEnded', workspaceOf(state, request));
@@ -316,7 +327,10 @@ function effectsOf(
   state: CallServices,
   request: ExecutionRequest,
   send: Detached,
-  output: OutputSender | undefined,
+  {
+    output,
+    keys,
+  }: { readonly output: OutputSender | undefined; readonly keys: TurnCallKeys | undefined },
 ): HostEffects {
   const { effects } = state;
   if (!effects) return {};
@@ -327,7 +341,7 @@ function effectsOf(
   return {
     ...remoteServices(effects, send, {
       from,
-      attemptId: request.attemptId,
+      keys,
       output,
       deployment: state.skill.deployment,
       context: request.callerContext,

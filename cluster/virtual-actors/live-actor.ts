@@ -35,7 +35,7 @@ import type { FencingToken } from './fencing-token.ts';
 import type { HostedType } from './hosted-type.ts';
 import { outgoingRow } from './outbox.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
-import { receiptRows } from './stored-receipts.ts';
+import { type NewReceipt, receiptRows } from './stored-receipts.ts';
 import { Turn } from './turn.ts';
 import {
   type Cause,
@@ -245,7 +245,7 @@ export class LiveActor implements LocalMailbox {
       error = this.#errorIn(thrown, cause.type);
       if (!(thrown instanceof SkeinException || thrown instanceof TurnTimeout))
         turn.context.describe?.({ thrown });
-      committed = this.#abort({ cause, error, trace, facts: turn.facts });
+      committed = this.#abort({ cause, error, trace, facts: turn.facts }, turn.receipts);
       if (thrown instanceof TurnTimeout) home.deactivate(this.activation, 'a turn timed out');
     }
     const { messages } = connections;
@@ -344,7 +344,7 @@ export class LiveActor implements LocalMailbox {
   }
 
   /** Undoes a failed turn. It succeeds only if its cause has been stored for a retry. */
-  #abort(attempt: FailedAttempt): Promise<Result<void>> {
+  #abort(attempt: FailedAttempt, receipts: readonly NewReceipt[]): Promise<Result<void>> {
     const { cause, error } = attempt;
     const { postpone } = cause;
     const { key, text } = this.activation;
@@ -357,7 +357,10 @@ export class LiveActor implements LocalMailbox {
           : undefined;
         postpone(data, error, notice ? true : cause.isPublished);
         const sent = notice ? [outgoingRow(this.#partition, notice)] : [];
-        return this.#partition.commit([...data.rows(), ...sent]);
+        const kept = receipts.filter(({ isOfFailure }) => isOfFailure);
+        const { view, nowMs } = this.#causes;
+        const noted = receiptRows(key, view, kept, { nowMs: nowMs(), isErased: false });
+        return this.#partition.commit([...data.rows(), ...sent, ...noted]);
       } catch (thrown) {
         if (!(thrown instanceof SkeinException)) throw thrown;
       }

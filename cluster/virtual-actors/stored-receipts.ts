@@ -13,6 +13,8 @@ export interface NewReceipt {
   readonly id: string;
   readonly value: Json;
   readonly isTransient: boolean;
+  /** It is stored even if its turn throws and is retried. */
+  readonly isOfFailure?: true;
 }
 
 interface TurnEnd {

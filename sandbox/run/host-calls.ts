@@ -179,6 +179,7 @@ export class HostCalls {
         ...begun,
         endWallMs,
         ok: result.ok,
+        ...(!result.ok && { error: result.error }),
         detail,
         attributes: {
           ...modelSpanAttributes(name, args, result),

@@ -7,6 +7,7 @@ import {
   type ResourceContract,
   type Result,
   type SandboxExit,
+  type SkeinError,
   type SkillPackage,
   skeinError,
   type TenantId,
@@ -36,6 +37,7 @@ export interface HostCallBegun {
 export interface HostCallEvent extends HostCallBegun {
   readonly endWallMs: number;
   readonly ok: boolean;
+  readonly error?: SkeinError;
   /**
    * The call's target and any error code, sanitized for display: `https://api.example.com/
    * EGRESS_REFUSED`.
