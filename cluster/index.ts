@@ -103,7 +103,12 @@ export type { ActorListOptions, ActorQueries } from './virtual-actors/actor-quer
 export { snapshotActorState } from './virtual-actors/actor-record.ts';
 export type { TurnObserver, VirtualActorStatistics } from './virtual-actors/actor-statistics.ts';
 export type { Census, CensusGroup } from './virtual-actors/census.ts';
-export { handlerName, OTHER_CAUSES, TURN_FAILED } from './virtual-actors/failure-log.ts';
+export {
+  handlerName,
+  OTHER_CAUSES,
+  TURN_FAILED,
+  type TurnFailure,
+} from './virtual-actors/failure-log.ts';
 export { type FailureNotice, isFailureNotice } from './virtual-actors/failure-notice.ts';
 export type { FencingToken } from './virtual-actors/fencing-token.ts';
 export type { LocalMailbox } from './virtual-actors/live-actor.ts';

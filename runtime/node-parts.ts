@@ -393,6 +393,7 @@ export class NodeParts {
       deployments: this.deployments.lookup,
       terms: termsOfActors(effects.tenants, options, () => rules.hasFile),
       stopping: this.stopping.signal,
+      onRefused: (refusal) => this.virtual?.actors.failureLog.add(refusal),
     });
   };
 

@@ -45,6 +45,9 @@ const REFUSALS: ReadonlySet<string> = new Set([
 /** Returns whether a turn has failed through no fault of its code, and can be repeated later. */
 const isRefusal = (error: SkeinError): boolean => REFUSALS.has(error.code) || isOutage(error);
 
+/** What the log needs of a turn's report. */
+export type TurnFailure = Omit<TurnReport, 'startedAtMs' | 'elapsedMs' | 'spanId'>;
+
 /** The fields that all lines of one cause share. They hold nothing that a caller has sent. */
 export interface FailureCause {
   readonly tenant: string | undefined;
@@ -81,7 +84,7 @@ export class FailureLog {
     this.#timers = timers;
   }
 
-  add(report: TurnReport): void {
+  add(report: TurnFailure): void {
     const { error } = report;
     if (!error) return;
     const nowMs = this.#clock.monotonicMs();
@@ -137,7 +140,7 @@ export class FailureLog {
       if (cause.tenant === tenant) this.#tallies.delete(id);
   }
 
-  #tallyOf(report: TurnReport, error: SkeinError): Tally {
+  #tallyOf(report: TurnFailure, error: SkeinError): Tally {
     const isRefused = isRefusal(error);
     const { tenant } = report;
     // All refusals of a tenant with one code share a budget, so an outage leaves room for real failures.
@@ -175,7 +178,7 @@ export class FailureLog {
     return tally;
   }
 
-  #write(tally: Tally, report: TurnReport, error: SkeinError): void {
+  #write(tally: Tally, report: TurnFailure, error: SkeinError): void {
     const isFirst = tally.logged++ === 0;
     if (!isFirst) this.#repeats++;
     const fields = {
@@ -218,7 +221,7 @@ const otherCauses = (tenant: string | null): Facts => ({
 export const handlerName = (method: string, trigger: string): string =>
   trigger === 'reminder' ? (method.split('.', 1)[0] ?? method) : method;
 
-const factsOf = (report: TurnReport, error: SkeinError): Facts => ({
+const factsOf = (report: TurnFailure, error: SkeinError): Facts => ({
   tenant: report.tenant ?? undefined,
   kind: report.kind,
   method: handlerName(report.method, report.cause),

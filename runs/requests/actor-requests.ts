@@ -1,6 +1,14 @@
 /** Delivers the calls of `ctx.runs` that an actor's outbox holds. */
-import type { ContractTerms, RunMessage } from '../../actors/index.ts';
-import { failure, logIdsOf, type Result, success, type TenantId } from '../../contracts/index.ts';
+import { type ContractTerms, namesOfStored, type RunMessage } from '../../actors/index.ts';
+import { parseVirtualAddress, type TurnFailure } from '../../cluster/index.ts';
+import {
+  failure,
+  type Result,
+  type SkeinError,
+  success,
+  type TenantId,
+  valueIn,
+} from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import type { WorkflowParts } from '../engine/run/run-args.ts';
@@ -16,6 +24,7 @@ export interface ActorRequestParts {
   /** Returns the grants and limits of a tenant's actors, which the runs that they start get too. */
   readonly terms: (tenant: TenantId, code?: Pick<RunMessage, 'deployment'>) => ContractTerms;
   readonly stopping: AbortSignal;
+  readonly onRefused: (refusal: TurnFailure) => void;
 }
 
 /** An actor cannot catch these errors, and each of them passes, so its request waits. */
@@ -27,7 +36,7 @@ const WAITS: ReadonlySet<string> = new Set([
 ]);
 const STOPPING = failure('NODE_AWAY', { reason: 'the node is stopping' });
 
-/** Fails if the message must be sent again. One that can never be delivered is logged, and counts as done. */
+/** Fails if the message must be sent again. One that can never be delivered is reported, and counts as done. */
 export async function deliverFromActor(
   message: RunMessage,
   parts: ActorRequestParts,
@@ -37,23 +46,35 @@ export async function deliverFromActor(
   const { error } = sent;
   // The policy of a stopping node denies everything.
   if (isDelay(error) || WAITS.has(error.code) || parts.stopping.aborted) return sent;
-  const { request, sender, callerTrace } = message;
-  parts.system.log.error(`ctx.runs.${request.action} of an actor was refused`, {
-    actor: sender.by,
-    skill: sender.skill,
-    tenant: sender.tenant,
-    ...logIdsOf({ correlationId: sender.correlationId, callerTrace }),
-    ...receiverOf(request),
-    code: error.code,
-    error: error.message,
-  });
+  parts.onRefused(refusalOf(message, error));
   return success(undefined);
 }
 
-function receiverOf(request: RunMessage['request']): Readonly<Record<string, unknown>> {
-  if (request.action === 'publish') return { event: request.name };
-  if (request.action === 'signal') return { to: request.run, signal: request.name };
-  return { to: request.action === 'start' ? request.workflow : request.run };
+/** The turn has been committed, so its author finds the refusal only among the actor's failures. */
+function refusalOf({ request, sender, callerTrace }: RunMessage, error: SkeinError): TurnFailure {
+  const stored = valueIn(parseVirtualAddress(sender.by));
+  return {
+    address: sender.by,
+    tenant: sender.tenant,
+    kind: sender.skill,
+    key: namesOfStored(stored.kind, stored.key).key,
+    method: `ctx.runs.${request.action}`,
+    version: undefined,
+    cause: 'message',
+    attempt: 1,
+    correlationId: sender.correlationId,
+    callerTrace,
+    error: {
+      ...error,
+      message: `${subjectOf(request)} was refused, and is not retried: ${error.message}`,
+    },
+  };
+}
+
+function subjectOf(request: RunMessage['request']): string {
+  if (request.action === 'publish') return `the event ${request.name}`;
+  if (request.action === 'start') return `the start of ${request.workflow}`;
+  return request.action === 'signal' ? `the signal ${request.name}` : 'the cancellation';
 }
 
 async function send(

@@ -143,6 +143,7 @@ export function simulatedEngine({
           registry: { find },
           terms,
           stopping: new AbortController().signal,
+          onRefused: ({ error }) => system.log.error(error.message),
         }),
       terms: { isStateForgetful: false },
     });
