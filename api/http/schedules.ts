@@ -7,7 +7,7 @@ import { realPorts } from '../../host/index.ts';
 import { refuseUnlisted, type ScheduleView } from '../../runs/index.ts';
 import type { AnyScheduleView } from '../../runtime/index.ts';
 import { type Caller, hasRole } from './api-keys.ts';
-import { type Operation, operation, type Session } from './operation.ts';
+import { type ApiRequest, type Operation, operation, type Session } from './operation.ts';
 import { withStartAdvice } from './repeat-advice.ts';
 import { RunSummarySchema } from './run-views.ts';
 import { nameOf, runIdFor, tenantRun } from './tenant-runs.ts';
@@ -135,7 +135,49 @@ async function findSchedule(session: Session, id: string): Promise<Result<AnySch
   return found ? success(found) : own;
 }
 
-const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Operation =>
+export type ScheduleAction = 'pause' | 'resume' | 'run';
+
+/** Acts on the schedule of the caller's tenant that the request names, whether the tenant has set it or an operator. */
+export async function actOnSchedule(
+  request: ApiRequest<unknown, unknown>,
+  action: ScheduleAction,
+): Promise<Result<AnyScheduleView>> {
+  const { caller, node, name, quotas, idempotencyKey } = request;
+  const found = await findSchedule(request, name);
+  if (!found.ok) return found;
+  const schedule = found.value;
+  const permitted = await request.permit(schedule.definition ? '' : name, `${action}Schedule`);
+  if (!permitted.ok) return permitted;
+  const hasKey = action === 'run' && idempotencyKey !== undefined;
+  // The key of a start has no line break, so it cannot name the same run.
+  const runId = hasKey
+    ? runIdFor(caller, `schedule\n${name}\n${idempotencyKey}`)
+    : newRunId(realPorts.random);
+  // A repeat starts nothing, so the quotas do not apply and the schedule keeps its last run.
+  if (hasKey && (await tenantRun(request, runId)).ok) return found;
+  const post = (): Promise<Result<AnyScheduleView>> => {
+    const own = { tenant: caller.tenant, id: name };
+    if (schedule.definition)
+      return askTriggers(
+        node,
+        action === 'run'
+          ? { kind: 'runSchedule', ...own, runId }
+          : { kind: 'controlSchedule', ...own, action },
+      );
+    const body = { wish: action, by: nameOf(caller), ...(action === 'run' && { runId }) };
+    return node.post(`/v1/schedules/${encodeURIComponent(name)}`, body);
+  };
+  // An extra run is the tenant's request, so its quotas apply.
+  const done = await (action === 'run'
+    ? quotas.admit(
+        { tenant: caller.tenant, node, isNewRun: true },
+        async ({ skills }) => refuseUnlisted(schedule.skills, skills, caller.tenant) ?? post(),
+      )
+    : post());
+  return !done.ok && action === 'run' ? withStartAdvice(request, done.error, runId) : done;
+}
+
+const scheduleAction = (action: ScheduleAction, summary: string): Operation =>
   operation(`${action}Schedule`, {
     method: 'POST',
     path: `/v1/schedules/{id}/${action}`,
@@ -146,41 +188,8 @@ const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Op
     answer: ScheduleStatusSchema,
     ...(action === 'run' && { takesIdempotencyKey: true }),
     handle: async (request) => {
-      const { caller, node, name, quotas, idempotencyKey } = request;
-      const found = await findSchedule(request, name);
-      if (!found.ok) return found;
-      const schedule = found.value;
-      const permitted = await request.permit(schedule.definition ? '' : name);
-      if (!permitted.ok) return permitted;
-      const hasKey = action === 'run' && idempotencyKey !== undefined;
-      // The key of a start has no line break, so it cannot name the same run.
-      const runId = hasKey
-        ? runIdFor(caller, `schedule\n${name}\n${idempotencyKey}`)
-        : newRunId(realPorts.random);
-      // A repeat starts nothing, so the quotas do not apply and the schedule keeps its last run.
-      if (hasKey && (await tenantRun(request, runId)).ok)
-        return success(statusOf(schedule, caller));
-      const post = (): Promise<Result<AnyScheduleView>> => {
-        const own = { tenant: caller.tenant, id: name };
-        if (schedule.definition)
-          return askTriggers(
-            node,
-            action === 'run'
-              ? { kind: 'runSchedule', ...own, runId }
-              : { kind: 'controlSchedule', ...own, action },
-          );
-        const body = { wish: action, by: nameOf(caller), ...(action === 'run' && { runId }) };
-        return node.post(`/v1/schedules/${encodeURIComponent(name)}`, body);
-      };
-      // An extra run is the tenant's request, so its quotas apply.
-      const done = await (action === 'run'
-        ? quotas.admit(
-            { tenant: caller.tenant, node, isNewRun: true },
-            async ({ skills }) => refuseUnlisted(schedule.skills, skills, caller.tenant) ?? post(),
-          )
-        : post());
-      if (done.ok) return success(statusOf(done.value, caller));
-      return action === 'run' ? withStartAdvice(request, done.error, runId) : done;
+      const done = await actOnSchedule(request, action);
+      return done.ok ? success(statusOf(done.value, request.caller)) : done;
     },
   });
 

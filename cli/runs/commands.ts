@@ -157,17 +157,19 @@ function addSchedules(program: CliCommand): void {
     (await commands()).schedulesCommand(options),
   );
   const actions = {
-    run: 'Trigger a configured schedule now, whatever its overlap',
-    pause: 'Pause a configured schedule',
-    resume: 'Resume a configured schedule',
+    run: 'Trigger a schedule now, whatever its overlap',
+    pause: 'Pause a schedule',
+    resume: 'Resume a schedule',
   };
   for (const [action, description] of Object.entries(actions))
     schedules
       .add(action, description)
       .example(`skein schedules ${action} nightly`)
-      .argument(
-        '<name>',
-        'schedule name; for one that a tenant has set, use the HTTP API or the console',
+      .argument('<name>', 'schedule name')
+      .option(
+        '--tenant <name>',
+        'select a schedule that this tenant has set, not a configured one',
+        oneValue,
       )
       .handle(async (options: SchedulesOptions, name: string) =>
         (await commands()).scheduleActionCommand(action as keyof typeof actions, name, options),

@@ -126,12 +126,16 @@ const shortRowsOf = (view: ScheduleView): readonly Row[] =>
 export async function scheduleActionCommand(
   action: 'run' | 'pause' | 'resume',
   name: string,
-  { data, json }: GlobalOptions,
+  { data, json, tenant }: SchedulesOptions,
 ): Promise<number> {
   const path = `/v1/schedules/${encodeURIComponent(name)}`;
-  const view = await clientOf(data).post<ScheduleView>(path, { wish: action, by: userName() });
+  const view = await clientOf(data).post<ScheduleView>(path, {
+    wish: action,
+    by: userName(),
+    tenant,
+  });
   if (!view.ok) return reportError(view.error, json);
   if (json) printJson(view.value);
-  else printTable(shortRowsOf(view.value));
+  else printTable(rowsOf(view.value));
   return 0;
 }

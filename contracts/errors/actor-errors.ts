@@ -66,7 +66,7 @@ export const ACTOR_ERRORS = {
   PEER_LOST: outcomeUnknown<{ peer: string; reason: string }>(
     (d) =>
       `the connection to ${d.peer} was lost (${d.reason}); the message may or may not have been processed`,
-    'Retry only if the operation is idempotent. `skein runs` shows how far a run got.',
+    'Retry only if the operation is idempotent, or has an idempotency key. For a run, `skein runs` shows how far it got.',
   ),
   ACTOR_PRIVATE: row(
     'delivery',

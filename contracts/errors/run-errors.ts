@@ -37,7 +37,7 @@ export const RUN_ERRORS = {
   ),
   SCHEDULE_NOT_FOUND: missing<{ schedule: string }>(
     (d) => `schedule ${d.schedule} was not found`,
-    '`skein schedules` lists the schedules of the file given by --schedules, and `GET /v1/schedules` all those of a tenant.',
+    '`skein schedules` lists the configured schedules. To list or control those that a tenant has set, add `--tenant NAME`.',
   ),
   RUN_INTERRUPTED: row(
     'run',

@@ -2,6 +2,7 @@ import Type from 'typebox';
 import {
   invariant,
   isRunId,
+  newRunId,
   type RunId,
   success,
   type TenantId,
@@ -15,6 +16,7 @@ import {
   StartSignalSchema,
   TraceHeadersSchema,
 } from '../../../contracts/schemas.ts';
+import { realPorts } from '../../../host/index.ts';
 import {
   CodeTargetSchema,
   callRunOperation,
@@ -109,9 +111,7 @@ const Cancel = closed({
   ...RUN_OPERATIONS.cancel.args,
   graceful: Type.Optional(closed({ tenant: viewer.tenant, idempotencyKey: text(255) })),
 });
-const ScheduleAction = Type.Union([
-  ...(['run', 'pause', 'resume'] as const).map((options) => Type.Literal(options)),
-]);
+const ScheduleAction = Type.Enum(['run', 'pause', 'resume']);
 /** Defines the route of an operation on one run. A read without arguments is a GET. */
 function runRoute(action: string, operation: RunOperation): Route {
   const { args, options, access } = operation;
@@ -183,12 +183,22 @@ export const RUN_ROUTES: readonly Route[] = [
       wish: ScheduleAction,
       by: Type.Optional(text(HALT_TEXT_MAX)),
       runId: Run.properties.runId,
+      /** Selects a schedule that this tenant has set, instead of a configured one. */
+      tenant: Run.properties.tenant,
     }),
     {
-      node: ({ schedules }, { name, body: { wish, by, runId } }) =>
-        wish === 'run'
-          ? schedules.trigger(name, by, runId as RunId | undefined)
-          : schedules.steer(name, wish, by),
+      node: ({ schedules, triggers }, { name: id, body: { wish, by, runId, tenant } }) => {
+        if (tenant === undefined)
+          return wish === 'run'
+            ? schedules.trigger(id, by, runId as RunId | undefined)
+            : schedules.steer(id, wish, by);
+        const own = { tenant: tenant as TenantId, id };
+        return triggers.answer(
+          wish === 'run'
+            ? { kind: 'runSchedule', ...own, runId: runId ?? newRunId(realPorts.random) }
+            : { kind: 'controlSchedule', ...own, action: wish },
+        );
+      },
       group: owningNode,
     },
   ),

@@ -9,6 +9,7 @@ import { ApiKeys } from '../../../api/http/index.ts';
 import { TENANT_COMMANDS } from '../../../api/http/tenant-commands/serve.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
 import { startPlatform, workflowSource } from '../../support/tenants.ts';
 import { until } from '../../support/until.ts';
 import { controlOf, customerOf, failedRun } from './customers.ts';
@@ -29,8 +30,8 @@ await ctx.call('explode').catch(() => undefined);
 throw new Error('error of ${name}');`;
   const tenant = await platform.create(name, {}, { 'sync.ts': workflowSource('sync', body) });
   const run = await failedRun(tenant, 'sync', {}, { id: 'order-1' });
-  const { control } = await customerOf(platform, tenant);
-  return { tenant, run, control, query: (body) => control.post('/v1/queries', body) };
+  const { control, skein } = await customerOf(platform, tenant);
+  return { tenant, run, control, skein, query: (body) => control.post('/v1/queries', body) };
 }
 const [acme, globex] = [await create('acme'), await create('globex')];
 const codeOf = async (answer) => (await answer).error?.code;
@@ -249,4 +250,27 @@ it("the tenant's quotas and its suspension apply to a retry, a fork and a start"
   await tenant.suspend();
   expect(await codeOf(retry())).toBe('TENANT_SUSPENDED');
   expect(await start()).toBe('TENANT_SUSPENDED');
+});
+
+it("a runner's key and the operator pause, resume and run a tenant's schedule, and no other of that name", async () => {
+  const tenants = [acme.tenant, globex.tenant];
+  for (const tenant of tenants)
+    await tenant.schedules.set('nightly', { workflow: 'sync', every: '100d' });
+  const views = () => Promise.all(tenants.map((tenant) => tenant.schedules.get('nightly')));
+  const local = (...args) => skeinInProcess([...args, '--tenant', 'acme'], platform.dataDir);
+  const runs = new Set();
+  for (const skein of [acme.skein, local]) {
+    expect(await skein('schedules', 'pause', 'nightly')).toMatchObject({ code: 0 });
+    expect(await views()).toMatchObject([{ isPaused: true }, { isPaused: false }]);
+    runs.add(JSON.parse((await skein('schedules', 'run', 'nightly', '--json')).stdout).last.runId);
+    await skein('schedules', 'resume', 'nightly');
+    expect(await views()).toMatchObject([{ isPaused: false }, { last: null }]);
+  }
+  expect(runs.size).toBe(2);
+  const reader = await customerOf(platform, acme.tenant, 'reader');
+  const refused = [
+    await reader.skein('schedules', 'pause', 'nightly'),
+    await acme.skein('schedules', 'pause', 'nightly', '--tenant', 'globex'),
+  ];
+  for (const { stderr } of refused) expect(stderr).toContain('ROLE_MISSING');
 });
