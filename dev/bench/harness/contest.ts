@@ -152,6 +152,9 @@ function runRounds(file: string, session: Session, { rounds, only, against }: Ro
   }
   const found = new Map<string, Results[]>();
   for (let round = 0; round < rounds; round++) {
+    // Such a benchmark takes minutes.
+    if (session.limitMs !== undefined && !session.showsProgress)
+      process.stderr.write(`  ${Object.keys(session.units)[0]}: round ${round + 1} of ${rounds}\n`);
     // No contestant always runs on the machine as the same other one has left it.
     for (const name of round % 2 === 0 ? [...running] : [...running].reverse()) {
       const results =
