@@ -169,7 +169,11 @@ describe('the CLI', () => {
       [names[2]],
       '',
     ]);
-    expect((await skein('schedules', 'pause', names[0], '--tenant', 'listed')).code).toBe(2);
+    const steer = (action, ...flags) =>
+      skein('schedules', action, names[0], '--tenant', 'listed', ...flags);
+    expect((await steer('pause', '--limit', '2')).code).toBe(2);
+    expect(JSON.parse((await steer('pause', '--json')).stdout).isPaused).toBe(true);
+    expect(JSON.parse((await steer('resume', '--json')).stdout).isPaused).toBe(false);
   });
 
   it("lists the schedules of a key's own tenant", async () => {
