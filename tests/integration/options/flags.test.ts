@@ -34,7 +34,7 @@ it.each([
   ['audit --report --tenant acme', '--tenant has no effect with --report'],
   ['run hello --detach --policy strict.cedar', '--policy has no effect with --detach'],
   ['sim replay 1 --twice', "--twice has no effect on 'skein sim replay'"],
-  ['schedules pause nightly --tenant acme', "--tenant has no effect on 'skein schedules pause'"],
+  ['schedules pause nightly --limit 2', "--limit has no effect on 'skein schedules pause'"],
   ['memory --limit 1', "--limit has no effect without the argument 'agent'"],
   ['halt --tenant acme --tenant globex', 'This filter takes one value'],
 ])('refuses skein %s', async (line, reason) => {
