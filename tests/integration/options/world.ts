@@ -41,6 +41,14 @@ export async function startWorld() {
       'succeeded',
     );
   }
+  // A search by keywords misses this text, so the mode changes the results.
+  const text = 'The teapot boils water.';
+  await start({ skill: 'remember', input: { agent: 'helper', text } }, 'succeeded');
+  const documents = [
+    { id: 'kettle', text: 'The kettle boils water.' },
+    { id: 'teapot', text },
+  ];
+  await start({ skill: 'index_add', input: { index: 'helper', documents } }, 'succeeded');
   const cancelled = await start({ workflow: 'refund', input: { order: 2 } }, 'waiting');
   await api.prepare('cancelRun', at(cancelled, {}));
   await api.until('getRun', at(cancelled), ({ state }) => state === 'failed');
