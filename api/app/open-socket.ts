@@ -1,10 +1,10 @@
 /** Opens the WebSockets of an application, through a forward proxy if the environment names one. */
 import type { Agent } from 'node:http';
-import type { WebSocket as TunnelledSocket } from 'ws';
 import { hasProxy, webSocketAgent } from '../../host/proxy-route.ts';
 import type { Connection } from '../client/connection.ts';
 import { type AbortableSocket, abortableSocket } from './abortable-socket.ts';
 import type { ReplicaSocket, SocketEvents } from './tools/replica-socket.ts';
+import { tunnelledSocket } from './tunnelled-socket.ts';
 
 /** Opens a socket to a path of one of the connection's URLs. It reports no event before it has returned. */
 export type OpenSocket = (
@@ -19,27 +19,18 @@ const CLOSE_MS = 2_000;
 export const addressOf = (base: string, path: string): string =>
   `${base.replace(/^http/i, 'ws')}${path}`;
 
-export async function socketOpener(connection: Connection, key: string): Promise<OpenSocket> {
-  // The WebSocket of Node.js cannot use a forward proxy. A redirect may lead to one.
-  const mayUseProxy = connection.urls.some(
-    (each) => hasProxy(each) || hasProxy(each.replace(/^http:/i, 'https:')),
-  );
-  const Tunnelled = mayUseProxy ? (await import('ws')).WebSocket : undefined;
+export function socketOpener(connection: Connection, key: string): OpenSocket {
   const headers = { authorization: `Bearer ${key}` };
   return (url, path, { onOpen, onMessage, onClose, onError = () => undefined }) => {
     const base = connection.baseOf(url);
     const address = addressOf(base, path);
-    let socket: AbortableSocket | TunnelledSocket | undefined;
+    let socket: AbortableSocket | undefined;
     let isClosed = false;
     const open = (agent: Agent | undefined): void => {
       if (isClosed) return;
-      socket =
-        agent && Tunnelled
-          ? new Tunnelled(address, { headers, agent, perMessageDeflate: false }).on(
-              'error',
-              onError,
-            )
-          : abortableSocket(address, headers);
+      socket = agent
+        ? tunnelledSocket(address, headers, agent, onError)
+        : abortableSocket(address, headers);
       socket.onopen = onOpen;
       socket.onmessage = ({ data }: { readonly data: unknown }) => onMessage(String(data));
       socket.onerror = onClose;

@@ -68,7 +68,7 @@ async function connectReplica(
   connection: Connection,
   options: ServeOptions,
 ): Promise<Pick<Publication, 'close'> & { readonly sockets: NodeSockets }> {
-  const open = await socketOpener(connection, options.key);
+  const open = socketOpener(connection, options.key);
   // A program may connect while it serves a request, whose async context the sockets must not keep.
   const sockets = inEmptyContext(
     () => new NodeSockets(connection.urls, (url, events) => open(url, REQUEST_SOCKET.path, events)),

@@ -1,6 +1,10 @@
 /** Skein's clients behind a reverse proxy and a forward proxy, with a real node. */
+import { execFile } from 'node:child_process';
 import fs from 'node:fs';
+import { join } from 'node:path';
 import tls from 'node:tls';
+import { promisify } from 'node:util';
+import { build } from 'esbuild';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { RemoteApi } from '../../../api/control/remote-api.ts';
 import { ApiKeys } from '../../../api/http/index.ts';
@@ -14,7 +18,7 @@ import { testCertificates } from '../../support/certificates.ts';
 import { startProxy } from '../../support/forward-proxy.ts';
 import { incompressible } from '../../support/incompressible.ts';
 import { startReverseProxy } from '../../support/reverse-proxy.ts';
-import { dataDir } from '../../support/skein-command.ts';
+import { dataDir, root } from '../../support/skein-command.ts';
 
 const data = dataDir();
 const key = valueIn(
@@ -181,6 +185,21 @@ it.each([
   forward.seen.length = 0;
   await new SkeinClient({ url: of().url, key }).caller();
   expect(forward.seen).toEqual([]);
+});
+
+it('uses a forward proxy in an application that is bundled as an ES module', async () => {
+  const forward = await startProxy([proxy.port]);
+  onTestFinished(forward.close);
+  const url = proxy.url.replace('127.0.0.1', 'service.test');
+  const contents = `import { connect } from './entry/app.ts';
+    const app = await connect({ ...${JSON.stringify({ url, key })}, tools: { one: () => 1 } });
+    await app.close();`;
+  const outfile = join(data.path, 'program.mjs');
+  const stdin = { contents, resolveDir: root };
+  await build({ stdin, outfile, bundle: true, platform: 'node', format: 'esm' });
+  const env = { HTTP_PROXY: `http://${forward.host}` };
+  await promisify(execFile)(process.execPath, [outfile], { env });
+  expect(forward.seen).toContain(`CONNECT service.test:${proxy.port}`);
 });
 
 it.each([
