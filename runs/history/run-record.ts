@@ -10,6 +10,9 @@ import {
   type Budget,
   CODE_LABEL,
   hostWaitIn,
+  isOutage,
+  isOutageBeforeEffect,
+  mayBeProcessed,
   NO_USAGE,
   type RecordedEvent,
   type SkeinError,
@@ -77,6 +80,8 @@ export interface CallRecord {
   readonly delays?: number;
   /** A `retrying` call resumes its latest attempt instead of making another. */
   readonly isDelayed?: boolean;
+  /** A fault has cut off an attempt that may have taken effect, and no repeat has been answered since. */
+  readonly isCutOff?: boolean;
   /** The error of the latest failed or delayed attempt. */
   readonly error?: SkeinError;
   /** The wall-clock time at which the backoff of a `retrying` call ends. */
@@ -426,6 +431,7 @@ function applyFailure(
     error,
     retryAtMs,
     retryInMs: retryInMs ?? undefined,
+    isCutOff: isLost(error) || (isOutage(error) && !isOutageBeforeEffect(error)),
     ...counts,
     ...(record.workflow && { failingSinceMs }),
   });
@@ -442,12 +448,13 @@ function applyDelay(
     dropProgress(record, event);
     change(record, event, { held: { tape, logBytes: usage.logBytes }, isInDoubt: false });
   }
-  const delays = (callIn(record, event)?.delays ?? 0) + 1;
+  const { delays = 0, isCutOff = false } = callIn(record, event) ?? {};
   const retryAtMs = Math.ceil(atMs + retryInMs);
   change(record, event, {
     state: 'retrying',
     isDelayed: true,
-    delays,
+    delays: delays + 1,
+    isCutOff: isCutOff || mayBeProcessed(error),
     error,
     retryAtMs,
     retryInMs,

@@ -3,9 +3,9 @@
  * so the run can be suspended meanwhile.
  */
 
-import { CODE_LABEL, isOutage, isOutageBeforeEffect } from '../../../contracts/index.ts';
+import { hasSideEffects, isOnce } from '../../../actors/index.ts';
+import { CODE_LABEL, type SkeinError } from '../../../contracts/index.ts';
 import type { ActorContext } from '../../../kernel/index.ts';
-import { isLost } from '../../history/run-record.ts';
 import { CLOCK_CHECK_MS, SUSPEND_MIN_MS } from '../plans/plan-waits.ts';
 import type { RunContext } from '../run/run-context.ts';
 import { keepsFailing } from './call-notes.ts';
@@ -55,6 +55,7 @@ export class Backoffs {
 
   /** Makes the next attempt of a call after a delay. A cancellation ends the delay. */
   start(call: LiveCall, delayMs: number): void {
+    if (this.#cancellationOf(call)) return this.#retry(call);
     const end = (): void => {
       if (!this.#dueMs.delete(call)) return;
       call.live.interruptWait = undefined;
@@ -70,13 +71,18 @@ export class Backoffs {
     return Math.ceil(retryAtMs - this.#run.nowMs);
   }
 
-  /** A cancelled call is repeated only if it was cut off, to learn whether it took effect. */
   #retry(call: LiveCall): void {
-    const { live, step, call: index } = call;
-    const { error, lost = 0 } = this.#run.recordOf(step.id, index) ?? {};
-    const isCutOff = error && (isLost(error) || (isOutage(error) && !isOutageBeforeEffect(error)));
-    const isInDoubt = isCutOff || (call.isTool && lost > 0);
-    if (!live.cancellation || (isInDoubt && !isLong(step))) this.#attempt(call);
-    else this.#run.calls.complete(live, index, { ok: false, error: live.cancellation });
+    const error = this.#cancellationOf(call);
+    if (error) this.#run.calls.complete(call.live, call.call, { ok: false, error });
+    else this.#attempt(call);
+  }
+
+  /** Returns the error that ends a cancelled call. One that was cut off is repeated instead, to learn whether it took effect. */
+  #cancellationOf({ live, step, call, skill, isTool }: LiveCall): SkeinError | undefined {
+    const { isCutOff, isDelayed, lost = 0 } = this.#run.recordOf(step.id, call) ?? {};
+    // An outage may last long, so only a call that is repeatable and may need a clean-up waits for its end.
+    const isWorthWaiting = hasSideEffects(skill) && !isOnce(skill);
+    if (isLong(step) || (isDelayed && !isWorthWaiting)) return live.cancellation;
+    return isCutOff || (isTool && lost > 0) ? undefined : live.cancellation;
   }
 }

@@ -44,7 +44,7 @@ export function delayOf(
   execution: Execution,
 ): Delayed | undefined {
   const { result, usage } = execution;
-  if (result.ok || call.skill.peer || call.live.cancellation) return undefined;
+  if (result.ok || call.skill.peer) return undefined;
   const { error } = result;
   const record: Partial<CallRecord> = run.recordOf(call.step.id, call.call) ?? {};
   const from = isFaultOfNode(error, call, record) && resumePoint(run, call, execution, record);

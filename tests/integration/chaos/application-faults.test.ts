@@ -233,6 +233,63 @@ describe('the faults of a durable actor', () => {
     expect((await app.ask('read')).value).toBe(2);
   });
 
+  describe('when the run is cancelled', () => {
+    const cancel = (app, { runId }) => app.engine.must(app.engine.control.cancel(runId, 'a test'));
+    const repair = (app, action) =>
+      app.engine.must(
+        app.engine.actors.virtual.repairs.repair(
+          { kind: 'loyalty', key: 'default/ada' },
+          { action, actor: 'loyalty/ada', by: 'a test' },
+        ),
+      );
+
+    it('repeats a call whose answers are lost until the code learns its result', async () => {
+      const app = await application();
+      app.inject({ fault: 'lost-answers', scope });
+      const run = app.start({ kind: 'loyalty' });
+      await app.time.advance(200);
+      await cancel(app, run);
+      expect(await app.ending(run, 5_000)).toBeUndefined();
+      app.inject();
+      expect(await app.ending(run, 10_000)).toBe(1);
+      expect((await app.ask('read')).value).toBe(1);
+    });
+
+    it('remembers the lost answer although a later repeat is refused', async () => {
+      const app = await application();
+      app.inject({ fault: 'lost-answers', scope });
+      const run = app.start({ kind: 'loyalty' });
+      await app.time.advance(200);
+      await repair(app, 'pause');
+      app.inject();
+      await app.time.advance(5_000);
+      await cancel(app, run);
+      expect(await app.ending(run, 5_000)).toBeUndefined();
+      await repair(app, 'resume');
+      expect(await app.ending(run, 10_000)).toBe(1);
+    });
+
+    it('ends at once if the actor has only refused the call', async () => {
+      const app = await application();
+      await repair(app, 'pause');
+      const run = app.start({ kind: 'loyalty' });
+      await app.time.advance(5_000);
+      await cancel(app, run);
+      expect(await app.ending(run, 100)).toBe('RUN_CANCELLED');
+    });
+
+    it('ends as cancelled if the refusal arrives after the cancellation', async () => {
+      const app = await application();
+      await repair(app, 'pause');
+      app.inject({ fault: 'hanging-calls', scope });
+      const run = app.start({ kind: 'loyalty' });
+      await app.time.advance(200);
+      await cancel(app, run);
+      app.inject();
+      expect(await app.ending(run, 100)).toBe('RUN_CANCELLED');
+    });
+  });
+
   it.each(['slow-calls', 'failing-calls', 'hanging-calls'])(
     '%s postpones a reminder and a durable message, which then take effect once',
     async (fault) => {

@@ -36,9 +36,6 @@ function hasCause(history: History, report: Report): boolean {
             kind === 'crash' && run.startedAtMs <= fromMs && fromMs <= run.changedAtMs,
         )
       );
-    case 'PEER_LOST':
-      // A run that is being cancelled does not wait for an actor's answers to arrive again.
-      return isCancelled(history, report) && history.hitsOn(run.runId, 'lost-answers').length > 0;
     case 'WORKFLOW_DEADLOCKED':
       return workflow.parent !== null && limitsOf(run.plan).concurrency !== undefined;
     case 'SKILL_NOT_FOUND':
