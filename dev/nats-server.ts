@@ -13,7 +13,7 @@ import { root } from './run.ts';
 
 /** The Debian suite of each choice. */
 const SUITES = { '2.9': 'bookworm', '2.10': 'trixie', newest: 'sid' } as const;
-export const NATS_RELEASES = Object.keys(SUITES) as readonly (keyof typeof SUITES)[];
+const NATS_RELEASES = Object.keys(SUITES) as readonly (keyof typeof SUITES)[];
 
 /** `supported` is the machine's own server if Skein supports its version, and otherwise 2.10. */
 export const NATS_CHOICES = [...NATS_RELEASES, 'supported'] as const;

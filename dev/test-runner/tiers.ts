@@ -4,7 +4,7 @@
  */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { NATS_RELEASES, type NatsChoice } from '../nats-server.ts';
+import type { NatsChoice } from '../nats-server.ts';
 import { root } from '../run.ts';
 
 export const TIERS = ['gate', 'full', 'nightly'] as const;
@@ -45,6 +45,8 @@ export const NIGHTLY_DRILLS: readonly string[] = [
 ];
 
 const SUPPORTED_MAJORS = [26];
+/** The storage tests include clusters, and a cluster of Debian's 2.9 is known to accept competing writes. */
+const SAFE_NATS_RELEASES: readonly NatsChoice[] = ['2.10', 'newest'];
 /** The tests whose results depend on the behaviour of nats-server. */
 const STORAGE_TESTS =
   /\/(shared-state|log-store|jetstream-[\w-]+|nats-[\w-]+|loss-monitor|lagging-replica|backup-streams|replicas-setting|doctor|nuke|durability)\.(full\.|nightly\.)?test\.ts$/;
@@ -140,7 +142,7 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
       files: sandbox,
       nodeMajor,
     })),
-    'nats-versions': NATS_RELEASES.map((nats) => ({
+    'nats-versions': SAFE_NATS_RELEASES.map((nats) => ({
       title: `storage tests and the durability drill on NATS ${nats}`,
       files: testFiles().filter((file) => STORAGE_TESTS.test(file)),
       nats,

@@ -71,8 +71,8 @@ describe('the tiers', () => {
     for (const { files } of parts['newest-node']) expect(files.length).toBeGreaterThanOrEqual(20);
   });
 
-  it('run the storage tests and the durability drill on three versions of NATS', () => {
-    expect(parts['nats-versions'].map(({ nats }) => nats)).toEqual(['2.9', '2.10', 'newest']);
+  it('run the storage tests and the durability drill on the oldest safe and the newest NATS', () => {
+    expect(parts['nats-versions'].map(({ nats }) => nats)).toEqual(['2.10', 'newest']);
     for (const { files } of parts['nats-versions'])
       expect(files).toEqual(
         expect.arrayContaining([
