@@ -25,6 +25,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { root } from '../../dev/run.ts';
 import { startExternalNats } from '../support/external-nats.ts';
+import { searchFolder } from '../support/marker-search.ts';
 import {
   configurationFor,
   DEPLOYED,
@@ -37,7 +38,7 @@ import {
 } from './soak/application.ts';
 import { SoakCluster } from './soak/cluster.ts';
 import { plot } from './soak/plot.ts';
-import { filesIn, measure, seriesOf, shown } from './soak/sizes.ts';
+import { measure, seriesOf, shown } from './soak/sizes.ts';
 
 const folder = fs.mkdtempSync(join(tmpdir(), 'skein-soak-'));
 const { values } = parseArgs({
@@ -203,15 +204,15 @@ function checkGrowth() {
 async function checkLeftovers() {
   const holding = () =>
     cluster.nodes
-      .flatMap(({ data }) => filesIn(data))
-      .filter((file) => !file.endsWith('.partial') && fs.readFileSync(file).includes(MARKER));
+      .flatMap(({ data }) => searchFolder(data, [MARKER]))
+      .filter((hit) => !hit.endsWith('.partial'));
   if (holding().length === 0) problems.push('the search finds no inputs even before they expire');
   const expiryMs = performance.now() + Number(values.period) * 1_000;
-  const hasTime = (file) =>
-    performance.now() < expiryMs + (file.includes('actor-partitions') ? ERASE_ACTORS_MS : ERASE_MS);
+  const hasTime = (hit) =>
+    performance.now() < expiryMs + (hit.includes('actor-partitions') ? ERASE_ACTORS_MS : ERASE_MS);
   for (let left = holding(); left.length > 0 && left.every(hasTime); left = holding())
     await delay(SAMPLE_MS);
-  problems.push(...holding().map((file) => `${file} still holds a deleted input`));
+  problems.push(...holding().map((hit) => `a deleted input remains: ${hit}`));
   if (!(await cluster.skein('audit', '--archive', archive, '--json')))
     problems.push('the audit archive is empty');
   const members = await cluster.skein('members', '--json');

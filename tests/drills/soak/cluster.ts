@@ -74,7 +74,8 @@ export class SoakCluster {
         });
         answer = await response.json();
         const isOpen = answer.state && !['succeeded', 'failed'].includes(answer.state);
-        if (!isOpen && ![429, 503].includes(response.status)) break;
+        // A gateway answers 504 if its node is killed during a request with an idempotency key.
+        if (!isOpen && ![429, 503, 504].includes(response.status)) break;
       } catch (thrown) {
         answer = { error: String(thrown) };
       }

@@ -7,7 +7,7 @@ const MIB = 1_048_576;
 const NOISE_BYTES = 32 * 1_024;
 const GROWTH_MAX = 1.15;
 
-export function filesIn(folder) {
+function filesIn(folder) {
   const entries = fs.readdirSync(folder, { recursive: true, withFileTypes: true });
   return entries.flatMap((entry) => (entry.isFile() ? join(entry.parentPath, entry.name) : []));
 }
