@@ -236,7 +236,10 @@ describe('a closed output pipe', FULL, () => {
   });
 });
 
-const names = (spans: readonly { readonly name: string }[]) => spans.map(({ name }) => name).sort();
+/** A stored trace omits these spans of the run's own actor unless they were slow. */
+const ROUTINE_SPAN = /^(ask start|mailbox wait|turn run\..*)$/;
+const names = (spans: readonly { readonly name: string }[]) =>
+  spans.flatMap(({ name }) => (ROUTINE_SPAN.test(name) ? [] : name)).sort();
 
 describe('skein up', () => {
   it(

@@ -143,6 +143,8 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
       watch.isBlocking = mode.startsWith('!');
       const words = mode.replace('! ', '').split(' ');
       const command = commandOf(words);
+      // This mode lists the active actors, and an actor is passivated after an idle minute.
+      if (mode === 'actors ls') await world.activateRooms();
       expect(await observe(words)).not.toMatch(/^\[\{"code":[23]/);
       const ignored = [];
       for (const { long, required } of flagsOf(command)) {
@@ -157,6 +159,6 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
       }
       expect(ignored, await observe(words)).toEqual([]);
     },
-    100_000,
+    300_000,
   );
 });

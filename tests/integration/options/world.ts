@@ -6,6 +6,8 @@ import { routes } from '../../support/openapi.ts';
 import { workflowSource } from '../../support/tenants.ts';
 
 const at = (id: string, body?: unknown) => ({ parameters: { id }, body });
+/** Each list needs two entries, so that a limit of one changes it. */
+const NAMES = ['first', 'second'];
 const BROKEN = {
   plan: 'broken',
   steps: [
@@ -23,14 +25,18 @@ export async function startWorld() {
     await api.until('getRun', at(id), (run) => run.state === state);
     return id;
   };
+  const activateRooms = async (): Promise<void> => {
+    for (const name of NAMES) {
+      const payload = { name, text: 'Hello.' };
+      await api.prepare('askActor', at('room', { key: name, type: 'say', payload }));
+    }
+  };
+  await activateRooms();
   const ids = {};
-  // Each list needs two entries, so that a limit of one changes it.
-  for (const name of ['first', 'second']) {
+  for (const name of NAMES) {
     ids.FAILED = await start({ plan: BROKEN }, 'failed');
     ids.WAITING = await start({ workflow: 'refund', input: { order: 1 } }, 'waiting');
     ids.DONE = await start({ skill: 'hello', input: { name } }, 'succeeded');
-    const payload = { name, text: 'Hello.' };
-    await api.prepare('askActor', at('room', { key: name, type: 'say', payload }));
     await api.prepare('setSchedule', at(name, { workflow: 'hello', cron: '0 2 29 2 *' }));
     const files = { 'sync.ts': workflowSource('sync', `return '${name}';`) };
     await api.prepare('createDeployment', { body: { name: 'main', files } });
@@ -56,5 +62,5 @@ export async function startWorld() {
   ids.JOB = (await api.prepare('createJob', { body: retry })).id;
   await api.until('getJob', at(ids.JOB), ({ state }) => state === 'done');
   await api.prepare('halt', { body: { scope: 'tenant', name: 'halted', reason: 'A key leaked.' } });
-  return { node, api, ids };
+  return { node, api, ids, activateRooms };
 }
