@@ -180,7 +180,9 @@ describe('a skill', { timeout: 60_000 }, () => {
   });
 });
 
-it('a workflow does not repeat a turn whose own ask is in doubt', { timeout: 60_000 }, async () => {
+it('a turn repeats its own ask whose reply is lost, which is processed once', {
+  timeout: 60_000,
+}, async () => {
   const relay = defineDurableActor({
     kind: 'relay',
     capabilities: { actor: { kinds: ['counter'] } },
@@ -196,9 +198,7 @@ it('a workflow does not repeat a turn whose own ask is in doubt', { timeout: 60_
   const file = files.make("return ctx.actor('relay', 'a').pass();", {
     options: JSON.stringify({ capabilities: grants }),
   });
-  expect(await runWorkflow(node, file, { grants })).toMatchObject({
-    error: { code: 'PEER_LOST', retryable: false },
-  });
+  expect(await runWorkflow(node, file, { grants })).toMatchObject({ ok: true, value: 1 });
   expect(await node.actors.actor('counter', 'nested').call.add()).toBe(2);
 });
 
