@@ -201,6 +201,8 @@ export const OPERATIONS = {
         if (kind === 'resume' && !error) paused.delete(job);
       }
       for (const job of paused) {
+        // A job whose ID has been reused gets no request, so the latest one would be another's.
+        if (!client.started.has(job)) continue;
         const resume = () => client.control({ kind: 'resume', job }, (runs, id) => runs.resume(id));
         await resume();
         while (history.requests.at(-1).error?.retryable) await sleep(1_000).then(resume);
